@@ -507,7 +507,7 @@ void events_put_cluster(json_t *root, const struct show *show)
     } else {
         json_decref(losses);
     }
-    findings_put_outlook(root, show);
+    findings_put_outlook(root, show, show->health->paused || show->health->pause_wanted);
 }
 
 json_t *events_make_reason(const struct show *show, const struct cluster_grant *grant)

@@ -77,13 +77,13 @@ static const char *text_of(const json_t *object, const char *key)
     return value == NULL ? "" : value;
 }
 
-void findings_put_outlook(json_t *root, const struct show *show)
+void findings_put_outlook(json_t *root, const struct show *show, bool is_paused)
 {
     const json_t *losses = json_object_get(root, "losses");
     const struct outlook outlook = {
         .view = show->view,
         .scope = show->scope,
-        .is_paused = show->health->paused || show->health->pause_wanted,
+        .is_paused = is_paused,
         .take = append_finding,
         .owner = json_array(),
     };

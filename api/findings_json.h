@@ -14,6 +14,6 @@
 void findings_put_json(json_t *root, const struct ha_view *view, bool with_details);
 
 /* Puts the list `outlook`, unless it is empty. It also has the `losses` that `root` has. */
-void findings_put_outlook(json_t *root, const struct show *show);
+void findings_put_outlook(json_t *root, const struct show *show, bool is_paused);
 
 #endif

@@ -519,6 +519,7 @@ static const struct metric own[] = {
         verdict, "0 if all is well, 1 if a node has a problem, 2 if clients are not served.",
         verdict),
     GAUGE(finding, "How many findings with the labels member, code and level stand.", NULL),
+    GAUGE(finding_accepted, "How many of those accept_findings names.", NULL),
     GAUGE(failover_possible, "1 if a node would take over now, else 0.", failover_possible),
     GAUGE(failover_flawed, "1 if the next primary would keep clients out, else 0.", next_is_flawed),
     GAUGE(failover_bytes_at_risk, "WAL of commits that a failover would lose now.", bytes_at_risk),
@@ -629,8 +630,10 @@ static bool is_alike(const struct finding *a, const struct finding *b)
     return a->level == b->level && text_equal(a->name, b->name);
 }
 
-/* How many findings are like the one that ends at `end`; 0 if it is not the first of them. */
-static uint64_t count_alike(const struct findings *list, size_t end, const struct finding *finding)
+/* How many findings with these traits are like the one that ends at `end`; 0 if it is not the first
+ * of them. */
+static uint64_t count_alike(
+    const struct findings *list, size_t end, const struct finding *finding, uint32_t traits)
 {
     uint64_t count = 0;
     struct finding one;
@@ -639,7 +642,7 @@ static uint64_t count_alike(const struct findings *list, size_t end, const struc
         if (is_alike(&one, finding) && at < end) {
             return 0;
         }
-        count += is_alike(&one, finding);
+        count += is_alike(&one, finding) && (one.traits & traits) == traits;
     }
     return count;
 }
@@ -656,7 +659,8 @@ static void print_findings(const struct metric *metric, const struct show *show,
         const struct findings *list = i == 0 ? &view->findings : &view->members[i - 1].findings;
 
         for (size_t at = 0; findings_next(list, &at, &one);) {
-            const uint64_t count = count_alike(list, at, &one);
+            const uint64_t count = count_alike(
+                list, at, &one, text_equal(metric->name, "finding") ? 0 : FINDING_ACCEPTED);
 
             if (count == 0) {
                 continue;

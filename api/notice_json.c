@@ -61,19 +61,27 @@ static void tell_verdict(
 {
     /* A warning does not say that clients are served, because an outage is found only later. */
     static const char *const subjects[] = {
-        [VERDICT_OK] = "All is well again",
+        [VERDICT_OK] = "No problem found any more",
         [VERDICT_WARNING] = "Something needs attention",
         [VERDICT_WRONG] = "Clients are not served",
     };
     const json_t *findings = json_object_get(root, "findings");
+    const bool is_ok = show->view->verdict.level == VERDICT_OK;
 
     text_addf(
         &words->id, "verdict/%s/%08" PRIx32 "-%" PRIx64,
         verdict_level_name(show->view->verdict.level), notice->verdict.sum,
         show->raft->events->told_verdict.rank);
-    text_add(&words->subject, subjects[show->view->verdict.level]);
+    text_add(
+        &words->subject, is_ok && notice->has_risk ? "No node would take over"
+                         : is_ok && notice->lacks_writes
+                             ? "The outage no longer shows, but no client writes"
+                             : subjects[show->view->verdict.level]);
     text_addf(&words->subject, ", as %s sees it", show->name);
     text_addf(&words->text, "%s\n", words->subject.data);
+    if (notice->has_risk) {
+        text_addf(&words->text, "%s\n", show->view->forecast.text);
+    }
     if (show->view->raft_leader == 0) {
         text_addf(
             &words->text, "%s has no quorum. If it is cut off, the other nodes may still serve.\n",
@@ -118,6 +126,7 @@ char *notice_print(const struct show *show, const struct notice *notice)
     put(root, "time", json_string(time));
     put(root, "level", json_string(verdict_level_name(show->view->verdict.level)));
     findings_put_json(root, show->view, false);
+    findings_put_outlook(root, show, show->view->cluster->pause_index != 0);
     if (notice->kind == NOTICE_CHANGE) {
         tell_change(root, show, notice, &words);
     } else {

@@ -85,7 +85,9 @@ groups:
           findings: *findings
 
       - alert: DataAreInDanger
-        expr: max by (scope, member, code) (pgbaton_finding{code=~"wraparound_near|pages_damaged|collation_changed"}) > 0
+        expr: >-
+          max by (scope, member, code) (pgbaton_finding{code=~"wraparound_near|pages_damaged|collation_changed"}
+          unless pgbaton_finding == pgbaton_finding_accepted) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -99,7 +101,9 @@ groups:
           summary: "{{ $labels.scope }}: {{ $labels.member }} has the finding {{ $labels.code }}. `pgbatonctl list` says what helps."
 
       - alert: DiskOrCertificateRunsOut
-        expr: max by (scope, member, code) (pgbaton_finding{code=~"disk_low|certificate_expires|certificate_expired"}) > 0
+        expr: >-
+          max by (scope, member, code) (pgbaton_finding{code=~"disk_low|certificate_expires|certificate_expired"}
+          unless pgbaton_finding == pgbaton_finding_accepted) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -314,6 +314,7 @@ struct conf {
     struct conf_tls tls;
     const char *on_event;
     int64_t on_event_delay_ms;
+    int64_t on_event_risk_delay_ms;
     struct conf_pgbouncer pgbouncer;
     struct conf_guard guard;
     struct conf_postgresql postgresql; /* Without the cluster-wide part. */

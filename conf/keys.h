@@ -296,6 +296,9 @@
       "the verdict has changed. Give it to every node: one of them runs it.")                      \
     X("on_event_delay", "ON_EVENT_DELAY", SECONDS, on_event_delay_ms, "1..86400", "30", NULL,      \
       RELOAD, "on_event is told if the verdict has not changed back after this long.")             \
+    X("on_event_risk_delay", "ON_EVENT_RISK_DELAY", SECONDS, on_event_risk_delay_ms, "0..604800",  \
+      "0", NULL, RELOAD,                                                                           \
+      "on_event is told if a pause or lag has forbidden a failover for this long. 0: never.")      \
     X("pgbouncer.hosts", "PGBOUNCER_HOSTS", WORDS, pgbouncer.hosts, "", NULL,                      \
       "[/var/run/postgresql]", RESTART,                                                            \
       "The PgBouncer on this machine: the directory of its Unix socket, or its address. Before a " \

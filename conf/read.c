@@ -478,6 +478,7 @@ static bool may_be_foreign(const struct node *root, const char *path)
         {"on_event",                         NULL                  },
         {"on_event_delay",                   NULL                  },
         {"pgbaton_operation",                NULL                  },
+        {"on_event_risk_delay",              NULL                  },
         {"pgbouncer.kill_on_failover",       NULL                  },
         {"port_probe_interval",              NULL                  },
         {"tls",                              "tls.authority_secret"},

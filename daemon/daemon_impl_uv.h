@@ -81,6 +81,10 @@ struct daemon {
         struct machine found;
         struct findings restores;
         uint32_t looks;
+        bool was_reloaded; /* The daemon has read its certificates since the last look began. */
+        int64_t server_reload_wall_ms;
+        bool daemon_has_read; /* These two are for machine_keep_in_use(). */
+        bool server_has_read;
     } machine_watch;
     struct findings findings;          /* What daemon_report() was given. */
     struct surroundings *surroundings; /* NULL while this node waits to join. */

@@ -363,6 +363,7 @@ enum status http_open(struct daemon *daemon, struct err *err)
 
 void http_reload(struct daemon *daemon)
 {
+    daemon->machine_watch.was_reloaded = true;
     api_server_set_conf(daemon->api, &daemon->conf.conf);
 }
 

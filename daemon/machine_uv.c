@@ -8,6 +8,7 @@
 #include "daemon/surroundings_uv.h"
 #include "findings/collect/machine_sys.h"
 #include "findings/collect/restore_sys.h"
+#include "ha/report/view.h"
 
 #define LOOK_EVERY_MS 5000
 #define WHOLE_EVERY   12 /* The looks in between are only at what changes quickly. */
@@ -16,7 +17,7 @@ static void work_look(uv_work_t *work)
 {
     struct machine_watch *watch = container_of(work, struct machine_watch, work);
 
-    if (watch->looks++ % WHOLE_EVERY == 0) {
+    if (watch->looks++ % WHOLE_EVERY == 0 || watch->daemon_has_read) {
         machine_look(&watch->places, &watch->found);
     } else {
         machine_look_again(&watch->places, &watch->found);
@@ -31,6 +32,8 @@ static void on_looked(uv_work_t *work, int status)
 
     ASSERT(status == 0); /* It is never cancelled. */
     watch->is_looking = false;
+    machine_keep_in_use(
+        &watch->found, &daemon->machine, watch->daemon_has_read, watch->server_has_read);
     daemon->machine = watch->found;
     daemon_report(daemon, TOPIC_RESTORE, &watch->restores);
 }
@@ -40,12 +43,18 @@ static void on_timer(uv_timer_t *timer)
 {
     struct machine_watch *watch = container_of(timer, struct machine_watch, timer);
     struct daemon *daemon = container_of(watch, struct daemon, machine_watch);
+    const int64_t reload_wall_ms =
+        daemon->engine == NULL ? 0 : ha_server_reload_wall_ms(engine_ha(daemon->engine));
     int rc;
 
     if (watch->is_looking) {
         return;
     }
     machine_find_places(&daemon->conf.conf, &daemon->effective->postgresql, &watch->places);
+    watch->daemon_has_read = watch->was_reloaded;
+    watch->was_reloaded = false;
+    watch->server_has_read = reload_wall_ms != watch->server_reload_wall_ms;
+    watch->server_reload_wall_ms = reload_wall_ms;
     watch->is_looking = true;
     rc = uv_queue_work(&daemon->loop, &watch->work, work_look, on_looked);
     ASSERT(rc == 0); /* It refuses only a missing work function. */

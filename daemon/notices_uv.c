@@ -95,6 +95,9 @@ static void look(struct teller *teller, uint64_t now_ms)
             .place = notices_find_place(ha),
             .verdict = notices_sum_up(view),
             .age_ms = notices_find_age(view),
+            .lacks_writes = notices_lack_writes(view),
+            .risk_delay_ms =
+                notices_find_risk(view) ? (uint64_t)daemon->conf.conf.on_event_risk_delay_ms : 0,
         });
     if (notice.kind != NOTICE_NONE && teller->run == NULL && !daemon->was_told_to_stop) {
         tell(teller, &notice, view);

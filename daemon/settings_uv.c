@@ -172,6 +172,14 @@ static void fill_dynamic(const struct conf_effective *effective, struct ha_dynam
         .standby_cluster = conf->standby_cluster.active,
     };
     fill_accepted(conf->accept_findings, dynamic);
+    if (conf->operation.kind != NULL) {
+        text_copy_short(
+            dynamic->operation.kind, sizeof dynamic->operation.kind, conf->operation.kind);
+        text_copy_short(
+            dynamic->operation.node, sizeof dynamic->operation.node, conf->operation.node);
+        text_copy_short(
+            dynamic->operation.back, sizeof dynamic->operation.back, conf->operation.back);
+    }
 }
 
 static enum status read_effective(

@@ -19,6 +19,20 @@ void daemon_report(struct daemon *daemon, enum finding_topic topic, const struct
     (void)findings_replace(&daemon->findings, topic, found);
 }
 
+static void tell_names(const struct conf_tls *tls, struct ha_surroundings *found)
+{
+    struct text names;
+
+    text_init(&names, found->tls_names, sizeof found->tls_names);
+    for (const struct node *at = tls->names == NULL ? NULL : tls->names->first; at != NULL;
+         at = at->next) {
+        text_addf(&names, "%s%s", names.length == 0 ? "" : ", ", node_text(at));
+    }
+    if (tls->node_file == NULL || text_overflowed(&names)) {
+        text_copy_cut(found->tls_names, sizeof found->tls_names, "*");
+    }
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct surroundings *around = timer->data;
@@ -33,6 +47,8 @@ static void on_timer(uv_timer_t *timer)
     if (daemon->local != NULL) {
         local_compare_libraries(daemon->local, ha_primary_libraries(engine_ha(daemon->engine)));
     }
+    tell_names(&daemon->conf.conf.tls, &found);
+    text_copy_cut(found.libc, sizeof found.libc, machine->libc);
     machine_collect(machine, clock_wall_ms(), &found.findings);
     if (machine->wal_disk < machine->disk_count) {
         found.wal_free_bytes = machine->disks[machine->wal_disk].free_bytes;

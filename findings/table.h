@@ -501,7 +501,8 @@ ROW(ONLY_VOTE, DURABILITY, WARNING, 0,
     "if it is lost",
     "start the others")
 ROW(SLOT_NOT_COPIED, DURABILITY, WARNING, 0,
-    "a failover loses the logical slot \"{*slot}\"", "add it to `slots`, or to ignore_slots")
+    "a failover loses the logical slot \"{*slot}\"",
+    "drop it if nobody reads it, because it keeps WAL; or add it to `slots`, or to ignore_slots")
 ROW(SLOT_COPY_UNREADY, DURABILITY, WARNING, 0,
     "a failover to it would lose a logical slot, because its copy is not ready yet", "{advice}")
 ROW(SLOT_COPY_NEEDS_UPGRADE, DURABILITY, WARNING, 0,
@@ -523,7 +524,7 @@ ROW(CLIENTS_REFUSED, EFFECTS, WARNING, OUTAGE | RISK,
     "PostgreSQL's log says which client and why{last_change}")
 ROW(CLIENTS_FAIL, EFFECTS, WARNING, OUTAGE | RISK,
     "work in the database \"{*database}\" has collapsed, and at least {sessions} sessions have "
-    "failed {count} times in {seconds} s with {error}",
+    "failed {count} times in {seconds} s with {error}" PRIVATE("{message}"),
     "PostgreSQL's log has the messages and the statements{last_change}")
 ROW(CLIENTS_SLOW, EFFECTS, WARNING, OUTAGE | RISK,
     "work in the database \"{*database}\" has collapsed, and {count} sessions run slow statements, "
@@ -535,7 +536,7 @@ ROW(LOGINS_REFUSED, EFFECTS, WARNING, RISK,
     "PostgreSQL's log says which client and why{last_change}")
 ROW(TRANSACTIONS_FAIL, EFFECTS, WARNING, RISK,
     "{count} transactions in the database \"{*database}\" have ended with {error} in {seconds} s, "
-    "far more than usual",
+    "far more than usual" PRIVATE("{message}"),
     "PostgreSQL's log has the messages and the statements{last_change}")
 ROW(LOCK_WAITS, EFFECTS, WARNING, RISK,
     "in the database \"{*database}\" sessions wait for locks ({count} now), and have waited for "
@@ -585,6 +586,10 @@ ROW(CONNECTIONS_NEARLY_USED_UP, CLIENTS, WARNING, RISK,
     "new clients will soon be refused, because {used} connections are in use, and max_connections "
     "allows ordinary roles {limit}; the role \"{role}\" has most of them",
     "end idle sessions (see pg_stat_activity), make the pools smaller, or raise max_connections")
+ROW(ADDRESS_NOT_BOUND, CLIENTS, WARNING, RISK,
+    "its PostgreSQL does not listen at {*address} of postgresql.listen, so clients of that address "
+    "do not reach it",
+    "give the machine this address, or take it out of the setting; then restart PostgreSQL")
 ROW(CALLBACK_FAILED, CLIENTS, WARNING, RISK,
     "its callback {*callback} has failed with exit status {status}, and clients may depend on it",
     "see the log of its daemon, and run the script by hand; " CTL("reload") " ends this notice")
@@ -613,6 +618,14 @@ ROW(API_CLOSED, PEERS, WARNING, 0,
 ROW(VIP_DIFFERS, PEERS, WARNING, OUTAGE,
     "it has {own_vip}, and {node} has vip {vip}, so no machine has that address {when}",
     "give all nodes the same vip, and restart the daemons that you change")
+ROW(CRASH_LOOP, PEERS, WARNING, 0,
+    "backends of this cluster have crashed at least {count} times in the last five minutes, and "
+    "each crash ends all sessions of its node",
+    CTL("why --all") " tells where, and whether memory ran out")
+ROW(TLS_NAMES_DIFFER, PEERS, NOTE, 0,
+    "its tls.names lack some of the primary's ({names}), so clients that verify such a name are "
+    "refused after a failover to it",
+    "add the names that clients use, and run " CTL("reload"))
 ROW(HBA_DIFFERS, PEERS, WARNING, 0,
     "its pg_hba.conf has other lines for clients than that of the primary {primary} ({count} here, "
     "{primarys_count} there), so a failover changes who can log in",

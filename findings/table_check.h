@@ -60,7 +60,7 @@ SHARED(DISK_LOW, MACHINE, NOTE, WARNING, "disk space", 0,
 SHARED(CERTIFICATE_UNREADABLE, MACHINE, NOTE, WRONG, "certificate", 0,
     "{*setting} cannot be read",
     "let PostgreSQL's user read the file, and see that it is a certificate in PEM format")
-SHARED(CERTIFICATE_EXPIRED, MACHINE, NOTE, WRONG, "certificate", 0,
+SHARED(CERTIFICATE_EXPIRED, MACHINE, WARNING, WRONG, "certificate", 0,
     "{*setting} has expired {days} days ago",
     "put a new one in its place, and run `systemctl reload pgbaton`")
 SHARED(CERTIFICATE_EXPIRES, MACHINE, NOTE, WARNING, "certificate", 0,
@@ -95,6 +95,10 @@ SHARED(SITE_MISSING, LAYOUT, NOTE, WARNING, "site", 0,
     "set `site` in its settings, and run " CTL("reload"))
 SHARED(DAEMON_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     PRODUCT_NAME " differs: {versions};", "install the newest one on all nodes")
+SHARED(C_LIBRARIES_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
+    "the C library differs: {versions}",
+    "PostgreSQL sorts text by its rules, and after a failover indexes on text may miss rows: bring "
+    "all nodes to the same release of the system, and then run REINDEX")
 SHARED(SERVER_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "PostgreSQL differs: {versions};",
     "install the newest one on all nodes, and then run " CTL("restart CLUSTER"))
@@ -162,10 +166,6 @@ ROW(REPLAY_LONG, CHECK_CLUSTER, WARNING, 0, "{how_long_a_promotion_would_replay}
 ROW(RAFT_DISK_SLOW, CHECK_CLUSTER, WARNING, 0,
     "a write to the disk of raft.data_dir takes {ms} ms",
     "give raft.data_dir a quicker disk, or one with less load")
-ROW(C_LIBRARIES_DIFFER, CHECK_CLUSTER, WARNING, 0,
-    "the C library differs: {versions}",
-    "PostgreSQL sorts text by its rules, and after a failover indexes on text may miss rows: bring "
-    "all nodes to the same release of the system, and then run REINDEX")
 ROW(CLOCKS_DIFFER, CHECK_CLUSTER, WARNING, 0,
     "that of {node} is {seconds} s ahead of that of {other_node}",
     "let a time service keep them: `apt install chrony`")

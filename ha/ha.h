@@ -103,7 +103,9 @@ struct ha_settings {
 
 /* What the daemon sees around PostgreSQL, for findings/collect/. */
 struct ha_surroundings {
-    uint32_t ports_open; /* These three are as in struct ha_clients. */
+    char libc[32]; /* These five are as in struct ha_clients. */
+    char tls_names[256];
+    uint32_t ports_open;
     uint32_t ports_closed;
     uint32_t apis_closed;
     uint64_t wal_free_bytes; /* Of the disk of pg_wal. */

@@ -148,6 +148,8 @@ enum pg_use_kind {
     PG_USE_KINDS,
 };
 
+#define PG_CRASH_LOOP 3 /* So many crashes within minutes are no chance. */
+
 /* What clients meet at this node. findings/collect/clients.c reads it. */
 struct pg_clients {
     struct pg_use uses[PG_USE_KINDS];
@@ -163,6 +165,10 @@ struct pg_clients {
     } access[PG_ACCESS_MAX];
     char failed_callback[16]; /* "on_start", if the last callback has failed; else "". */
     int callback_exit_code;
+    bool lacks_writes;      /* No client has committed a write lately. */
+    char unbound[48];       /* An address of `listen` at which the server does not listen; or "". */
+    int64_t reload_wall_ms; /* When the server last read its settings and its certificate. */
+    uint64_t crash_ms[PG_CRASH_LOOP]; /* When backends last crashed, the newest first; 0: never. */
 };
 
 /* What the guard says about a suspension of the primary; see ha/member/suspension.h. */

@@ -94,7 +94,7 @@ export function judge(present, problems) {
     const streaming = cluster.members.filter((member) => member !== leader && member.state === "streaming");
     return {
         level: "good",
-        headline: "All is well",
+        headline: "No problem found",
         detail: `${leader.name} is the ${title}, and ` +
             `${counted(streaming.length, "replica streams", "replicas stream")}.` + address,
     };

@@ -267,6 +267,7 @@ void check_print(const struct check *check, bool is_short, struct text *out)
         const char *help = member_field(row, "Help");
 
         if (is_short && text_equal(member_field(row, "State"), states[CHECK_OK]) &&
+            !text_equal(member_field(row, "Check"), "detail") &&
             !(member_flag(row, "Accepted") && told_is_outage(code))) {
             continue;
         }

@@ -20,6 +20,7 @@
 #include "cli/options_sys.h"
 #include "cli/output/colour_sys.h"
 #include "cli/output/show.h"
+#include "cli/told.h"
 #include "conf/hba.h"
 #include "conf/load_sys.h"
 #include "daemon/certificates.h"
@@ -455,6 +456,28 @@ static void look_at_all(struct look *look, const char *name)
     }
 }
 
+/* Each node tells only the details of its own findings, and only to a caller with the login. */
+static void add_details(struct look *look)
+{
+    for (uint32_t i = 0; i < look->member_count; i++) {
+        const char *name = look->members[i].name;
+        struct node *root = NULL;
+        struct err err;
+
+        if (look->members[i].state != NULL &&
+            ctl_get_at(look->ctl, look->bases[i], "/findings", &root, NULL, &err) != STATUS_OK) {
+            (void)ctl_error("%s tells no details: %s", name, err.text);
+        }
+        for (const struct node *at = NULL; (at = told_next(root, name, at)) != NULL;) {
+            if (tree_child(at, "detail") != NULL) {
+                check_ok(
+                    &look->check, "detail", name, "%s: %s", member_field(at, "code"),
+                    member_field(at, "detail"));
+            }
+        }
+    }
+}
+
 static int print(struct look *look, enum rows_form form, bool is_short)
 {
     struct rows_layout layout;
@@ -471,7 +494,8 @@ static int print(struct look *look, enum rows_form form, bool is_short)
     return show_rows(look->ctl, look->check.rows, &layout, form);
 }
 
-int check_report(struct ctl *ctl, const char *name, enum rows_form form, bool is_short)
+static int report(
+    struct ctl *ctl, const char *name, enum rows_form form, bool is_short, bool has_details)
 {
     struct look *look = calloc(1, sizeof *look);
     int status;
@@ -483,10 +507,18 @@ int check_report(struct ctl *ctl, const char *name, enum rows_form form, bool is
     check_init(&look->check, &ctl->tree);
     look->check.in_container = here_is_container();
     look_at_all(look, name);
+    if (has_details) {
+        add_details(look);
+    }
     check_accept(&look->check, look->config);
     status = print(look, form, is_short) == CTL_OK ? (int)check_worst(&look->check) : CHECK_WRONG;
     free(look);
     return status;
+}
+
+int check_report(struct ctl *ctl, const char *name, enum rows_form form, bool is_short)
+{
+    return report(ctl, name, form, is_short, false);
 }
 
 int cmd_check(struct ctl *ctl, int argc, char **argv)
@@ -495,8 +527,11 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
     enum rows_form form = ROWS_PRETTY;
     const char *format = "pretty";
     bool is_short = false;
+    bool has_details = false;
     const struct options_spec specs[] = {
         OPTION_FLAG("quiet", 'q', &is_short, "leave out notes, and what is ok"),
+        OPTION_FLAG(
+            "details", 0, &has_details, "add the programs' own messages, which may have your data"),
         OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
@@ -504,5 +539,5 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
     if (!call.ok || call.count > 1 || !show_form(format, &form)) {
         return ctl_call_usage(&call, usage);
     }
-    return check_report(ctl, call.words[0], form, is_short);
+    return report(ctl, call.words[0], form, is_short, has_details);
 }

@@ -6,12 +6,15 @@
 #include "base/bytes.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "findings/collect/collect.h"
 #include "ha/ha_impl.h"
 
 /* A slot without a reader is named if it keeps a tenth of the disk, or more than is free there. */
 #define SLOT_PARTS     10
 #define SLOT_MAX_BYTES (UINT64_C(10) << 30)
+
+#define CRASHES_MS 300000
 
 static void collect_read_only(const struct ha *ha, struct findings *found)
 {
@@ -82,6 +85,9 @@ void collect_clients(const struct ha *ha, struct findings *found)
             found, FINDING_CALLBACK_FAILED, clients->failed_callback,
             finding_number((uint64_t)clients->callback_exit_code));
     }
+    if (clients->unbound[0] != '\0' && !ha->facts.pending_restart) {
+        findings_add(found, FINDING_ADDRESS_NOT_BOUND, clients->unbound);
+    }
     collect_read_only(ha, found);
     collect_limits(clients->uses, found);
     collect_wal_disk(ha, found);
@@ -128,6 +134,13 @@ void collect_for_peers(const struct ha *ha, const struct findings *own, struct h
     text_copy_cut(clients->vip_here, sizeof clients->vip_here, found->vip_here);
     tell_access(ha, clients);
     clients->libraries_sum = found->libraries_sum;
+    for (uint32_t i = 0; i < PG_CRASH_LOOP; i++) {
+        clients->crashes +=
+            found->crash_ms[i] != 0 && time_since(ha->now_ms, found->crash_ms[i]) < CRASHES_MS;
+    }
+    clients->lacks_writes = found->lacks_writes;
+    text_copy_cut(clients->libc, sizeof clients->libc, ha->surroundings.libc);
+    text_copy_cut(clients->tls_names, sizeof clients->tls_names, ha->surroundings.tls_names);
     clients->ports_open = ha->surroundings.ports_open;
     clients->ports_closed = ha->surroundings.ports_closed;
     clients->apis_closed = ha->surroundings.apis_closed;

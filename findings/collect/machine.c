@@ -70,6 +70,22 @@ static void collect_certificate(
     }
 }
 
+void machine_keep_in_use(
+    struct machine *now, const struct machine *before, bool daemon_has_read, bool server_has_read)
+{
+    for (uint32_t i = 0; i < now->certificate_count && i < before->certificate_count; i++) {
+        const struct machine_certificate *old = &before->certificates[i];
+        struct machine_certificate *one = &now->certificates[i];
+
+        if (!(text_equal(one->setting, MACHINE_SERVER_CERTIFICATE) ? server_has_read
+                                                                   : daemon_has_read) &&
+            text_equal(one->setting, old->setting) && old->ends_wall_ms != 0 &&
+            old->ends_wall_ms < one->ends_wall_ms) {
+            one->ends_wall_ms = old->ends_wall_ms;
+        }
+    }
+}
+
 void machine_collect(const struct machine *machine, uint64_t wall_ms, struct findings *found)
 {
     for (uint32_t i = 0; i < machine->disk_count; i++) {

@@ -75,6 +75,11 @@ struct machine {
     struct machine_certificate certificates[MACHINE_CERTIFICATES_MAX];
 };
 
+/* A renewed file helps only after a reload. So a certificate of `now` keeps the earlier end that it
+ * had `before`, unless its user has read it again since. */
+void machine_keep_in_use(
+    struct machine *now, const struct machine *before, bool daemon_has_read, bool server_has_read);
+
 /* Adds the findings of the topic MACHINE. */
 void machine_collect(const struct machine *machine, uint64_t wall_ms, struct findings *found);
 

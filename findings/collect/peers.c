@@ -172,6 +172,36 @@ static void collect_backups(
     }
 }
 
+static void collect_names(
+    const struct ha *ha, const struct ha_status *status, struct findings *found)
+{
+    const struct ha_status *primary = ha_fresh_status(ha, ha->cluster.last.node);
+    const char *wanted = primary == NULL ? "" : primary->clients.tls_names;
+
+    if (primary != NULL && !status->member.witness && status->clients.libc[0] != '\0' &&
+        !text_equal(wanted, "*") && !text_equal(status->clients.tls_names, "*") &&
+        text_equal(primary->member.site, status->member.site) &&
+        !has_addresses(status->clients.tls_names, wanted)) {
+        findings_add(found, FINDING_TLS_NAMES_DIFFER, wanted);
+    }
+}
+
+/* The statement that crashes a backend follows the primary from node to node. */
+static void collect_crashes(
+    const struct ha *ha, const struct ha_member_view *member, struct findings *found)
+{
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
+
+        count += status == NULL ? 0 : status->clients.crashes;
+    }
+    if (member->leader && count >= PG_CRASH_LOOP) {
+        findings_add(found, FINDING_CRASH_LOOP, finding_number(count));
+    }
+}
+
 void collect_peers(const struct ha *ha, const struct ha_member_view *member, struct findings *found)
 {
     const struct reach reach = find_reach(ha, member->id, &member->status);
@@ -183,5 +213,7 @@ void collect_peers(const struct ha *ha, const struct ha_member_view *member, str
         collect_port(member, &reach, found);
         collect_differences(ha, member, found);
         collect_backups(ha, member, found);
+        collect_names(ha, &member->status, found);
+        collect_crashes(ha, member, found);
     }
 }

@@ -12,6 +12,7 @@ static void compare_members(const struct ha_view *view, struct findings *found)
     struct layout_value daemons[CLUSTER_MEMBERS_MAX];
     struct layout_value servers[CLUSTER_MEMBERS_MAX];
     struct layout_value sites[CLUSTER_MEMBERS_MAX];
+    struct layout_value libraries[CLUSTER_MEMBERS_MAX];
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < view->member_count; i++) {
@@ -22,11 +23,16 @@ static void compare_members(const struct ha_view *view, struct findings *found)
             text_copy_cut(daemons[count].text, sizeof daemons[count].text, one->status.version);
             layout_set_server_version(&servers[count], one->status.server_version);
             text_copy_cut(sites[count].text, sizeof sites[count].text, one->member.site);
+            libraries[count].member = one->member.name;
+            text_copy_cut(
+                libraries[count].text, sizeof libraries[count].text,
+                one->member.witness ? "" : one->status.clients.libc);
             count++;
         }
     }
     (void)layout_compare(FINDING_DAEMON_VERSIONS_DIFFER, daemons, count, found);
     (void)layout_compare(FINDING_SERVER_VERSIONS_DIFFER, servers, count, found);
+    (void)layout_compare(FINDING_C_LIBRARIES_DIFFER, libraries, count, found);
     layout_collect_sites(sites, count, found);
 }
 

@@ -5,13 +5,15 @@
 #include "base/bytes.h"
 #include "base/number.h"
 #include "base/time.h"
+#include "findings/outlook.h"
 #include "ha/ha_impl.h"
 #include "ha/report/view.h"
 
 #define AGAIN_FIRST_MS 5000
 #define AGAIN_MOST_MS  300000
 
-#define EFFECTS_LASTED_MS 30000 /* pgctl/effects/ finds no outage that is younger. */
+#define EFFECTS_LASTED_MS 30000  /* pgctl/effects/ finds no outage that is younger. */
+#define EFFECTS_AGAIN_MS  150000 /* By then it has found one again, even of rare clients. */
 
 /* The subject and the text of a finding may have numbers that change all the time. */
 static uint32_t sum_codes(const struct findings *findings, const char *member)
@@ -52,6 +54,32 @@ uint64_t notices_find_age(const struct ha_view *view)
         }
     }
     return 0;
+}
+
+bool notices_lack_writes(const struct ha_view *view)
+{
+    for (uint32_t i = 0; i < view->member_count; i++) {
+        if (view->members[i].leader) {
+            return view->members[i].status.clients.lacks_writes;
+        }
+    }
+    return true;
+}
+
+static void take_risk(void *has_risk, const char *member, const struct finding *one)
+{
+    (void)member;
+    *(bool *)has_risk |= one->level != FINDING_NOTE && (one->code == FINDING_CLUSTER_PAUSED ||
+                                                        one->code == FINDING_FAILOVER_IMPOSSIBLE);
+}
+
+bool notices_find_risk(const struct ha_view *view)
+{
+    bool has_risk = false;
+
+    outlook_collect(
+        &(struct outlook){view, "", view->cluster->pause_index != 0, take_risk, &has_risk});
+    return has_risk;
 }
 
 uint32_t notices_find_place(const struct ha *ha)
@@ -173,9 +201,31 @@ static void look_at_verdict(
         told->rank, now_ms);
 }
 
+/* Returns what `moment` becomes with the time before it. */
+static struct notice_moment remember(
+    struct notices *notices, const struct event_store *store, struct notice_moment moment)
+{
+    /* A risk of which people know does not wait again after a restart of this daemon. */
+    time_watch(&notices->risk_ms, moment.risk_delay_ms != 0, moment.now_ms);
+    moment.verdict.sum +=
+        time_has_lasted(notices->risk_ms, moment.risk_delay_ms, moment.now_ms) ||
+        (notices->risk_ms != 0 && store->told_verdict.verdict.sum == moment.verdict.sum + 1);
+    if (moment.age_ms != 0) {
+        notices->outage_ms = moment.now_ms;
+    } else if (!moment.lacks_writes || store->told_verdict.verdict.level == VERDICT_OK) {
+        notices->outage_ms = 0;
+    }
+    /* A new primary has to find an outage anew, and refused clients may only try more rarely. */
+    if (notices->outage_ms != 0 && moment.verdict.level == VERDICT_OK) {
+        moment.delay_ms = u64_max(moment.delay_ms, EFFECTS_AGAIN_MS);
+    }
+    return moment;
+}
+
 struct notice notices_look(
     struct notices *notices, struct event_store *store, const struct notice_moment *moment)
 {
+    const struct notice_moment whole = remember(notices, store, *moment);
     struct notice change;
 
     /* The second case is a clock that was set back. */
@@ -184,13 +234,15 @@ struct notice notices_look(
         store->is_unsaved = true;
     }
     change = look_at_changes(&notices->turns[NOTICE_CHANGE], store, moment->now_ms);
-    look_at_verdict(notices, store, moment);
+    look_at_verdict(notices, store, &whole);
     if (has_turn(&notices->turns[NOTICE_CHANGE], NOTICE_SETTLE_MS, moment)) {
         return change;
     }
     return (struct notice){
         .kind = has_turn(&notices->turns[NOTICE_VERDICT], 0, moment) ? NOTICE_VERDICT : NOTICE_NONE,
         .verdict = notices->own,
+        .has_risk = whole.verdict.sum != moment->verdict.sum,
+        .lacks_writes = notices->outage_ms != 0,
     };
 }
 

@@ -27,7 +27,9 @@ struct notice {
     enum notice_kind kind;
     uint64_t epoch; /* These two are of a change ... */
     enum event_told told;
-    struct event_verdict verdict; /* ... and this of a verdict. */
+    struct event_verdict verdict; /* ... and the rest of a verdict. */
+    bool has_risk;                /* No node would take over, and that has lasted. */
+    bool lacks_writes;            /* An outage no longer shows, but no write proves its end. */
 };
 
 /* What this node sees now. */
@@ -37,7 +39,9 @@ struct notice_moment {
     uint64_t delay_ms; /* The verdict is told when it has not been the known one for this long. */
     uint32_t place;    /* See notices_find_place(). */
     struct event_verdict verdict;
-    uint64_t age_ms; /* See notices_find_age(). */
+    uint64_t age_ms;        /* See notices_find_age(). */
+    bool lacks_writes;      /* See notices_lack_writes(). */
+    uint64_t risk_delay_ms; /* A risk stands, and is told after this long; 0: none is told. */
 };
 
 struct notice_turn {
@@ -55,6 +59,8 @@ struct notices {
     bool has_settled;
     struct event_verdict settled; /* The last own verdict of which people know. */
     uint64_t differs_ms;          /* Since when `own` is another one; 0: it is not. */
+    uint64_t outage_ms; /* When an outage last showed; 0: writes or a notice have ended it. */
+    uint64_t risk_ms;   /* Since when a risk stands; 0: none does. */
     struct notice_turn turns[NOTICE_NONE];
 };
 
@@ -64,6 +70,12 @@ struct event_verdict notices_sum_up(const struct ha_view *view);
 /* How long the outage of this view had lasted before it could be found; 0 if there is none, or if
  * it shows at once. That time counts towards the delay. */
 uint64_t notices_find_age(const struct ha_view *view);
+
+/* True if the primary tells that no client has written lately. */
+bool notices_lack_writes(const struct ha_view *view);
+
+/* True if a pause or the replicas forbid a failover, and nobody has accepted that. */
+bool notices_find_risk(const struct ha_view *view);
 
 /* How many nodes have their turn before this one. */
 uint32_t notices_find_place(const struct ha *ha);

@@ -236,6 +236,11 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view)
     verdict_make(ha, view);
 }
 
+int64_t ha_server_reload_wall_ms(const struct ha *ha)
+{
+    return ha->facts.clients.reload_wall_ms;
+}
+
 uint32_t ha_primary_libraries(const struct ha *ha)
 {
     const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);

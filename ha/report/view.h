@@ -111,6 +111,9 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view);
 /* clients.libraries_sum of the last primary; 0: it is not known. */
 uint32_t ha_primary_libraries(const struct ha *ha);
 
+/* When the PostgreSQL of this node last read its settings; 0: it is not known. */
+int64_t ha_server_reload_wall_ms(const struct ha *ha);
+
 /* What the PgBouncer beside this node is to do. */
 struct ha_pooler {
     bool holds; /* Clients wait, because the primary is about to stop and another one follows. */

@@ -120,6 +120,11 @@ struct ha_clients {
     uint32_t access_sum; /* Of the lines of pg_hba.conf for clients; 0: not known. */
     uint32_t access_count;
     uint32_t libraries_sum; /* As in struct pg_clients. */
+    uint32_t crashes;       /* Of backends, in the last five minutes. */
+    bool lacks_writes;      /* As in struct pg_clients. */
+    char libc[35];       /* "glibc 2.36"; "": an older version, which tells neither of these two. */
+    char tls_names[256]; /* With ", " between them; "*": it issues no certificate, or has too many.
+                          */
     /* A bit for each place in the member table. */
     uint32_t ports_open;   /* I get a connection to the port of its PostgreSQL. */
     uint32_t ports_closed; /* I get none, although it says that its PostgreSQL runs. */

@@ -179,6 +179,10 @@
     X(LATER, UINT, "access", clients.access_sum)                                          \
     X(LATER, UINT, "access.count", clients.access_count)                                  \
     X(LATER, UINT, "libraries", clients.libraries_sum)                                    \
+    X(LATER, UINT, "crashes", clients.crashes)                                            \
+    X(LATER, BOOL, "no_writes", clients.lacks_writes)                                     \
+    X(LATER, TEXT, "libc", clients.libc)                                                  \
+    X(LATER, TEXT, "tls.names", clients.tls_names)                                        \
     X(LATER, UINT, "ports.open", clients.ports_open)                                      \
     X(LATER, UINT, "ports.closed", clients.ports_closed)                                  \
     X(LATER, UINT, "apis.closed", clients.apis_closed)                                    \

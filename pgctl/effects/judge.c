@@ -269,6 +269,31 @@ static bool has_replaced_commits(const struct view *view)
                           : view->sum.written < 1;
 }
 
+/* The trouble came with a promotion or a demotion, so this server has not seen the time before it.
+ */
+static bool came_with_role(const struct view *view)
+{
+    const uint64_t since_ms = view->is_ongoing ? view->database->incident_ms : view->past->now_ms;
+
+    return view->past->role_ms != 0 && time_since(since_ms, view->past->role_ms) < INHERITED_MS;
+}
+
+/* Reads that succeed make such errors look like a small part of the usual work. */
+static bool fails_in_new_role(const struct view *view, uint32_t index)
+{
+    const struct past_kind *kind = &view->database->kinds[index];
+    const float errors = view->sum.errors[index];
+
+    if (!came_with_role(view) || errors < REFUSALS_MIN) {
+        return false;
+    }
+    if (!view->past->is_primary) {
+        return text_equal(kind->sqlstate, SQLSTATE_READ_ONLY);
+    }
+    /* An application that only reads may always have had a few timeouts or bad values. */
+    return view->sum.written < 1 && sqlstate_stops_writes(kind->sqlstate);
+}
+
 static enum effect_kind judge_error(const struct view *view, uint32_t index)
 {
     const struct past_kind *kind = &view->database->kinds[index];
@@ -379,7 +404,14 @@ static struct effect judge_kind(const struct view *view, uint32_t index)
     if (has_lasted(view, index, 0)) {
         effect.kind =
             kind->sort == SQLSTATE_REFUSAL ? judge_refusal(view, index) : judge_error(view, index);
+        if ((effect.kind == EFFECT_NONE && fails_in_new_role(view, index)) ||
+            (effect.kind == EFFECT_CLIENTS_FAIL && sqlstate_may_be_asked_for(kind->sqlstate))) {
+            effect.kind = EFFECT_TRANSACTIONS_FAIL;
+        }
     }
+    effect.writes_to_replica =
+        !view->past->is_primary && text_equal(kind->sqlstate, SQLSTATE_READ_ONLY);
+    text_copy_cut(effect.message, sizeof effect.message, kind->message);
     text_copy_cut(effect.sqlstate, sizeof effect.sqlstate, kind->sqlstate);
     text_copy_cut(effect.role, sizeof effect.role, role != NULL ? role->role : "");
     return effect;

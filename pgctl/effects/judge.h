@@ -30,6 +30,8 @@ struct effect {
     uint32_t window_ms;                  /* ... which is longer if they are rare. */
     char sqlstate[SAMPLE_SQLSTATE_SIZE]; /* The commonest new one; "": none, or there is no log. */
     char role[SAMPLE_NAME_SIZE];         /* It is refused; "": it has had no session. */
+    char message[SAMPLE_MESSAGE_SIZE];
+    bool writes_to_replica;
     char wait[SAMPLE_WAIT_SIZE];
     struct sample_blocker blocker;
     uint32_t read_factor; /* A transaction reads so many times its usual rows; 0: not notably. */

@@ -144,11 +144,13 @@ static bool read_prefixed(const char *at, const char *prefix, struct line *line)
         at = &end[strlen(literal)];
     }
     copy_field(line->severity, sizeof line->severity, at, strcspn(at, ":"));
+    at += strcspn(at, ":");
+    text_copy_short(line->error.message, sizeof line->error.message, &at[strspn(at, ": ")]);
     return true;
 }
 
 /* Returns what follows the comma, or NULL if there is none. */
-static const char *read_column(const char *at, char value[SAMPLE_NAME_SIZE])
+static const char *read_column(const char *at, char value[SAMPLE_MESSAGE_SIZE])
 {
     bool is_quoted = false;
     size_t length = 0;
@@ -159,7 +161,7 @@ static const char *read_column(const char *at, char value[SAMPLE_NAME_SIZE])
             continue;
         }
         at += *at == '"';
-        if (length < SAMPLE_NAME_SIZE - 1) {
+        if (length < SAMPLE_MESSAGE_SIZE - 1) {
             value[length++] = *at;
         }
     }
@@ -177,7 +179,7 @@ static bool read_csv(const char *at, struct line *line)
         [CSV_SQLSTATE] = 'e'};
 
     for (size_t column = 0; column < ARRAY_SIZE(escapes); column++) {
-        char value[SAMPLE_NAME_SIZE];
+        char value[SAMPLE_MESSAGE_SIZE];
         const char *port;
 
         at = read_column(at, value);
@@ -191,6 +193,7 @@ static bool read_csv(const char *at, struct line *line)
             text_copy_cut(line->severity, sizeof line->severity, value);
         }
     }
+    (void)read_column(at, line->error.message); /* Its end may be cut off. */
     return true;
 }
 
@@ -215,6 +218,8 @@ static void add_line(struct line *line, struct sample_log *log)
     }
     if (!error->is_fatal) {
         error->address[0] = '\0'; /* Only a refused login depends on it. */
+    } else {
+        error->message[0] = '\0';
     }
     while (i < log->count && !is_same(&log->errors[i], error)) {
         i++;

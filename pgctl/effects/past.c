@@ -298,6 +298,7 @@ static void add_error(
     }
     kind = place_kind(database, &wanted);
     database->open.errors[kind] += (float)error->count * (error->is_fatal ? 1 : factor);
+    text_copy_cut(database->kinds[kind].message, sizeof wanted.message, error->message);
     database->open.pids[kind] |= error->pids;
     if (wanted.sort == SQLSTATE_REFUSAL) {
         note_refusals(past, &database->kinds[kind], error->count);
@@ -371,6 +372,7 @@ static void change_role(struct past *past, bool is_primary)
 
     past->inherited_ms = is_primary && has_written ? past->now_ms : 0;
     past->is_primary = is_primary;
+    past->role_ms = past->samples > 1 ? past->now_ms : 0;
     for (uint32_t i = 0; i < SAMPLE_DATABASES_MAX; i++) {
         if (past->databases[i].key != 0) {
             past->databases[i].period_count = 0;

@@ -35,6 +35,7 @@ struct past_period {
 struct past_kind {
     bool is_used;
     char sqlstate[SAMPLE_SQLSTATE_SIZE];
+    char message[SAMPLE_MESSAGE_SIZE];
     enum sqlstate_sort sort;
     uint32_t role; /* Keys of clients; 0: it has had no session. */
     uint32_t client;
@@ -83,6 +84,7 @@ struct past {
     uint64_t samples;
     uint64_t period_end_ms;
     bool is_primary;
+    uint64_t role_ms;      /* When that last changed; 0: never. */
     float committed_part;  /* Of the transactions that write. */
     uint32_t writes;       /* A bit for each period in which one has committed; bit 0 is open. */
     uint64_t inherited_ms; /* It was promoted then, and the old primary had written steadily. */

@@ -1,7 +1,7 @@
 /*
  * pgctl/effects/sample.h - what the clients of one server have met since the last look.
  *
- * It has no message, statement or value. The names in `errors` come from the log, where strangers
+ * Only `message` may have users' data. The names in `errors` come from the log, where strangers
  * choose them, so they are only compared and never shown. All other names come from the catalogue.
  */
 #ifndef PGBATON_PGCTL_EFFECTS_SAMPLE_H
@@ -12,6 +12,7 @@
 
 #define SAMPLE_EVERY_MS      2000
 #define SAMPLE_NAME_SIZE     64
+#define SAMPLE_MESSAGE_SIZE  160
 #define SAMPLE_WAIT_SIZE     40
 #define SAMPLE_SQLSTATE_SIZE 6
 #define SAMPLE_DATABASES_MAX 24 /* Those with the most sessions. */
@@ -24,6 +25,8 @@ struct sample_error {
     char role[SAMPLE_NAME_SIZE];
     char address[SAMPLE_NAME_SIZE]; /* "" if the log does not have it. */
     char sqlstate[SAMPLE_SQLSTATE_SIZE];
+    char
+        message[SAMPLE_MESSAGE_SIZE]; /* Of the first one; "" for a FATAL, which strangers cause. */
     bool is_fatal;
     uint32_t count;
     uint32_t pids; /* Bit (pid % 32) of each session, so the bits are a lower bound of them. */

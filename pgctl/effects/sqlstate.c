@@ -13,6 +13,7 @@ static const struct {
     {"08",    SQLSTATE_FAULT, SQLSTATE_GOODBYE, "a connection has failed"                           },
     {"22",    SQLSTATE_HABIT, SQLSTATE_FAULT,   "a value is invalid or out of range"                },
     {"23505", SQLSTATE_HABIT, SQLSTATE_FAULT,   "a duplicate key"                                   },
+    {"23514", SQLSTATE_HABIT, SQLSTATE_FAULT,   "a check fails, or no partition takes the row"      },
     {"23",    SQLSTATE_HABIT, SQLSTATE_FAULT,   "a constraint is violated"                          },
     {"25006", SQLSTATE_FAULT, SQLSTATE_FAULT,   "the transaction is read-only"                      },
     {"25P02", SQLSTATE_HABIT, SQLSTATE_FAULT,   "the transaction has failed before"                 },
@@ -68,4 +69,22 @@ enum sqlstate_sort sqlstate_sort(const char *sqlstate, bool is_fatal)
 const char *sqlstate_meaning(const char *sqlstate)
 {
     return table[find(sqlstate)].meaning;
+}
+
+bool sqlstate_may_be_asked_for(const char *sqlstate)
+{
+    return text_equal(sqlstate, "23505") || text_equal(sqlstate, "55P03");
+}
+
+bool sqlstate_stops_writes(const char *sqlstate)
+{
+    static const char *const begins[] = {"2200H", "23", SQLSTATE_READ_ONLY, "53100", "54",
+                                         "58",    "XX"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(begins); i++) {
+        if (text_starts_with(sqlstate, begins[i])) {
+            return !sqlstate_may_be_asked_for(sqlstate);
+        }
+    }
+    return false;
 }

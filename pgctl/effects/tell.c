@@ -51,7 +51,7 @@ static void print_wait(const struct effect *effect, char clause[CLAUSE_SIZE])
     }
     if (effect->read_factor != 0) {
         text_addf(
-            &text, ", and read %lu times as many rows as usual, as if an index were missing",
+            &text, ", and read %lu times as many rows as usual",
             (unsigned long)effect->read_factor);
     }
     text_flatten(clause);
@@ -120,6 +120,12 @@ static void print_clauses(
     print_wait(effect, clauses->wait);
     print_change(
         changes_before(changes, suspects, effect->since_ms), effect->since_ms, clauses->change);
+    if (effect->writes_to_replica) {
+        text_print(
+            clauses->change, sizeof clauses->change,
+            "; clients write to this replica, so give them the floating address, HAProxy, or all "
+            "nodes with target_session_attrs=read-write");
+    }
     if (effect->role[0] != '\0') {
         text_print(clauses->role, sizeof clauses->role, " of the role \"%s\"", effect->role);
     }
@@ -141,7 +147,8 @@ void tell_effect(const struct effect *effect, const struct changes *changes, str
         break;
     case EFFECT_TRANSACTIONS_FAIL:
         findings_add(
-            found, FINDING_TRANSACTIONS_FAIL, errors, say.database, say.error, seconds, say.change);
+            found, FINDING_TRANSACTIONS_FAIL, errors, say.database, say.error, seconds,
+            effect->message, say.change);
         break;
     case EFFECT_LOGINS_REFUSED:
     case EFFECT_CLIENTS_REFUSED:
@@ -157,7 +164,7 @@ void tell_effect(const struct effect *effect, const struct changes *changes, str
     case EFFECT_CLIENTS_FAIL:
         findings_add(
             found, FINDING_CLIENTS_FAIL, say.database, sessions, errors, seconds, say.error,
-            say.change);
+            effect->message, say.change);
         break;
     case EFFECT_CLIENTS_BLOCKED:
         findings_add(found, FINDING_CLIENTS_BLOCKED, say.database, sessions, say.blocker);

@@ -66,6 +66,7 @@ static void test_the_notice_of_a_warning_does_not_say_that_clients_are_served(vo
 
     (void)state;
     show.raft = &(struct api_raft){.events = &store};
+    show.health = NULL; /* The daemon gives none. */
     node.view.verdict.level = VERDICT_WARNING;
     text = notice_print(&show, &(struct notice){.kind = NOTICE_VERDICT});
     assert_non_null(strstr(text, "\"pgbaton demo: Something needs attention, as n1 sees it\""));
@@ -88,6 +89,9 @@ static void test_each_code_of_a_member_is_one_series(void **state)
                 "\"\",code=\"no_primary\",level=\"wrong\"} 1\n" SERIES
                 "\"n1\",code=\"slot_not_copied\",level=\"note\"} 1\n" SERIES
                 "\"n2\",code=\"slot_not_made\",level=\"warning\"} 5\n# HELP"));
+    assert_non_null(strstr(
+        output, "gauge\npgbaton_finding_accepted{scope=\"demo\",name=\"n1\",member=\"n1\",code="
+                "\"slot_not_copied\",level=\"note\"} 1\n# HELP"));
 }
 
 static void expect_in_cluster(const struct show *show, const char *words)

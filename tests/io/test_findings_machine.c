@@ -115,12 +115,31 @@ static void test_a_disk_that_the_kernel_has_made_read_only_is_told(void **state)
     is_read_only = false;
 }
 
+static void test_a_renewed_certificate_counts_when_its_user_has_read_it(void **state)
+{
+    const struct machine before = {
+        .certificate_count = 2,
+        .certificates = {{"raft.certfile", 1}, {MACHINE_SERVER_CERTIFICATE, 1}}
+    };
+
+    (void)state;
+    for (uint32_t reader = 0; reader < 2; reader++) {
+        struct machine now = before;
+
+        now.certificates[0].ends_wall_ms = now.certificates[1].ends_wall_ms = 9;
+        machine_keep_in_use(&now, &before, reader == 0, reader == 1);
+        assert_int_equal(now.certificates[reader].ends_wall_ms, 9);
+        assert_int_equal(now.certificates[1 - reader].ends_wall_ms, 1);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_file_ends_with_its_first_certificate_or_its_last_authority),
         cmocka_unit_test(test_a_machine_tells_each_disk_once),
         cmocka_unit_test(test_a_disk_that_the_kernel_has_made_read_only_is_told),
+        cmocka_unit_test(test_a_renewed_certificate_counts_when_its_user_has_read_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

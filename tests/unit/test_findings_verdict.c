@@ -407,6 +407,30 @@ static void test_a_replica_that_is_down_is_wrong_but_not_urgent(void **state)
     assert_false(findings_have_trait(&view.members[1].findings, FINDING_URGENT));
 }
 
+static void test_crashes_on_several_nodes_are_one_loop(void **state)
+{
+    (void)state;
+    clients(1)->crash_ms[0] = clients(2)->crash_ms[0] = lab->now_ms;
+    expect(1, "", VERDICT_OK);
+    clients(3)->crash_ms[0] = lab->now_ms;
+    expect(1, "crash_loop", VERDICT_WARNING);
+    lab_run(lab, 300000);
+    expect(1, "", VERDICT_OK);
+}
+
+static void test_another_c_library_and_a_missing_name_are_notes(void **state)
+{
+    (void)state;
+    *around(1) = (struct ha_surroundings){.libc = "glibc 2.36", .tls_names = "a, b"};
+    expect(2, "", VERDICT_OK); /* It is of an older version. */
+    *around(2) = (struct ha_surroundings){.libc = "glibc 2.36", .tls_names = "c, b, a"};
+    expect(2, "", VERDICT_OK);
+    assert_false(findings_find(&view.findings, FINDING_C_LIBRARIES_DIFFER, NULL));
+    *around(2) = (struct ha_surroundings){.libc = "glibc 2.41", .tls_names = "a"};
+    expect(2, "tls_names_differ", VERDICT_OK);
+    assert_true(findings_find(&view.findings, FINDING_C_LIBRARIES_DIFFER, NULL));
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -433,6 +457,8 @@ int main(void)
         TEST(test_a_detail_stays_on_its_node),
         TEST(test_the_texts_of_an_older_node_pass_on_with_their_levels),
         TEST(test_a_replica_that_is_down_is_wrong_but_not_urgent),
+        TEST(test_crashes_on_several_nodes_are_one_loop),
+        TEST(test_another_c_library_and_a_missing_name_are_notes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -31,6 +31,8 @@ static struct node {
 static uint8_t bytes[EVENT_BYTES_MAX];
 static uint64_t now_ms;
 static uint64_t age_ms;
+static bool lacks_writes;
+static uint64_t risk_delay_ms;
 
 static void take(size_t size, bool is_file, struct event_store *store)
 {
@@ -54,7 +56,8 @@ static void look(struct node *node, uint32_t place)
 {
     const struct notice notice = notices_look(
         &node->notices, &node->store,
-        &(struct notice_moment){now_ms, now_ms, DELAY_MS, place, node->verdict, age_ms});
+        &(struct notice_moment){
+            now_ms, now_ms, DELAY_MS, place, node->verdict, age_ms, lacks_writes, risk_delay_ms});
     const bool succeeds =
         !node->fails && (notice.kind != NOTICE_CHANGE || notice.epoch != node->refused_epoch);
 
@@ -274,6 +277,49 @@ static void test_nodes_that_see_different_things_do_not_take_turns_for_ever(void
     assert_int_equal(count_told(), 1);
 }
 
+static void end_an_outage_without_writes(void)
+{
+    lacks_writes = true;
+    age_ms = DELAY_MS;
+    see(wrong);
+    run(DELAY_MS);
+    age_ms = 0;
+    see(ok);
+    run(4 * DELAY_MS);
+    assert_int_equal(nodes[0].last.verdict.level, VERDICT_WRONG);
+}
+
+static void test_no_all_clear_comes_before_writes_are_back(void **state)
+{
+    (void)state;
+    end_an_outage_without_writes();
+    run(HOUR_MS);
+    assert_int_equal(count_told(), 2);
+    assert_true(nodes[0].last.lacks_writes);
+    end_an_outage_without_writes();
+    lacks_writes = false;
+    run(2000);
+    assert_int_equal(count_told(), 4);
+    assert_false(nodes[0].last.lacks_writes);
+}
+
+static void test_a_risk_is_told_once_when_it_has_lasted_and_so_is_its_end(void **state)
+{
+    (void)state;
+    risk_delay_ms = HOUR_MS;
+    run(HOUR_MS);
+    assert_int_equal(count_told(), 0);
+    run(2 * DELAY_MS);
+    nodes[1].notices = (struct notices){.has_looked = false};
+    run(2 * HOUR_MS);
+    assert_int_equal(count_told(), 1);
+    assert_true(nodes[0].last.has_risk);
+    risk_delay_ms = 0;
+    run(HOUR_MS);
+    assert_int_equal(count_told(), 2);
+    assert_false(nodes[0].last.has_risk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -290,6 +336,9 @@ int main(void)
             test_a_node_without_a_quorum_tells_at_once_and_takes_it_back, set_up),
         cmocka_unit_test_setup(
             test_nodes_that_see_different_things_do_not_take_turns_for_ever, set_up),
+        cmocka_unit_test_setup(test_no_all_clear_comes_before_writes_are_back, set_up),
+        cmocka_unit_test_setup(
+            test_a_risk_is_told_once_when_it_has_lasted_and_so_is_its_end, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

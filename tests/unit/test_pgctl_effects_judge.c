@@ -319,7 +319,9 @@ static void test_one_new_error_ends_most_transactions(void **state)
 static void test_a_habit_that_grows_until_nothing_is_written(void **state)
 {
     (void)state;
-    ENDS(CLIENTS_FAIL, {SHOP(300), .errors = 2, .sqlstate = "23505"}, {FAILING(44, "23505")});
+    ENDS(CLIENTS_FAIL, {SHOP(300), .errors = 2, .sqlstate = "23514"}, {FAILING(44, "23514")});
+    ENDS(TRANSACTIONS_FAIL, {SHOP(300), .errors = 2, .sqlstate = "23505"}, {FAILING(44, "23505")});
+    ENDS(TRANSACTIONS_FAIL, {SHOP(300)}, {FAILING(44, "55P03")});
 }
 
 static void test_an_application_that_mostly_reads(void **state)
@@ -466,6 +468,21 @@ static void test_a_harmless_new_error_becomes_a_habit(void **state)
 }
 /* clang-format on */
 
+static void test_writes_that_fail_beside_many_reads_after_a_switchover(void **state)
+{
+    (void)state;
+    assert_true(
+        ENDS(
+            TRANSACTIONS_FAIL, {SHOP(60)},
+            {FAILING(900, "25006"), .reads = 500, .one_session_fails = true, .is_replica = true})
+            .writes_to_replica);
+    assert_false(
+        ENDS(TRANSACTIONS_FAIL, {60, .is_replica = true}, {FAILING(900, "23514"), .reads = 500})
+            .writes_to_replica);
+    QUIET({60, .is_replica = true}, {FAILING(900, "22P02"), .reads = 500});
+    QUIET({60, .is_replica = true}, {SHOP(900), .errors = 2, .sqlstate = "23514"});
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -498,6 +515,7 @@ int main(void)
         cmocka_unit_test(test_an_idle_or_a_very_busy_server),
         cmocka_unit_test(test_trouble_that_passes_or_that_nobody_has_seen_last),
         cmocka_unit_test(test_a_harmless_new_error_becomes_a_habit),
+        cmocka_unit_test(test_writes_that_fail_beside_many_reads_after_a_switchover),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -44,6 +44,8 @@ static void test_an_error_counts_once_and_other_lines_do_not(void **state)
     assert_string_equal(log->errors[0].role, "app");
     assert_int_equal(log->errors[0].count, 2);
     assert_int_equal(log->errors[0].pids, 6);
+    assert_string_equal(log->errors[0].message, "duplicate key");
+    assert_string_equal(log->errors[1].message, "");
     assert_true(log->errors[1].is_fatal);
     assert_string_equal(log->errors[1].address, "10.0.0.9");
 }

@@ -1,6 +1,7 @@
 #include "pgctl/local/core/problem_uv.h"
 
 #include "base/log.h"
+#include "findings/accept.h"
 #include "pgctl/local/core/wake_uv.h"
 
 /* clang-format off */
@@ -96,4 +97,17 @@ const char *problem_quote(
     }
     target[0] = '\0';
     return target;
+}
+
+bool problem_is_accepted(const struct local *local, enum finding_code code, const char *subject)
+{
+    const struct node *entries = local->dynamic.accept_findings;
+    const struct node *at = entries == NULL ? NULL : entries->first;
+    struct finding one;
+
+    finding_make(&one, code, subject);
+    while (at != NULL && !accept_names(node_text(at), local->conf->name, &one)) {
+        at = at->next;
+    }
+    return at != NULL;
 }

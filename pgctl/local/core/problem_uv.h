@@ -25,4 +25,8 @@ bool problem_stands(const struct local *local, enum finding_topic topic);
 const char *problem_quote(
     const struct local *local, enum finding_topic topic, char target[PG_TEXT_SIZE]);
 
+/* For a collector with room for one subject, which is the first argument of its row. An accepted
+ * one has to make way for the next. */
+bool problem_is_accepted(const struct local *local, enum finding_code code, const char *subject);
+
 #endif

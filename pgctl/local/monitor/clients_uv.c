@@ -11,11 +11,15 @@
 
 #include "base/bytes.h"
 #include "base/clock_sys.h"
+#include "base/ip_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgctl/os/proc_sys.h"
 
 #define GAP_MS  3000 /* Between two questions about the uses. */
 #define SLOT_MS 15000
@@ -32,7 +36,7 @@ struct clients {
 LOCAL_STATE(clients);
 
 /*
- * At most one row for each enum pg_use_kind, in its numbers: name, used, limit.
+ * Rows for each enum pg_use_kind, in its numbers, the largest first: name, used, limit.
  *
  * Connections are named from nine tenths on.
  */
@@ -54,16 +58,16 @@ static const char uses_query[] =
     " UNION ALL (SELECT 1, rolname::pg_catalog.text, used, rolconnlimit"
     " FROM role JOIN pg_catalog.pg_authid a ON a.oid OPERATOR(pg_catalog.=) usesysid"
     " WHERE NOT rolsuper AND rolconnlimit OPERATOR(pg_catalog.>) 1"
-    " AND used OPERATOR(pg_catalog.>=) rolconnlimit ORDER BY 3 DESC, 2 LIMIT 1)"
+    " AND used OPERATOR(pg_catalog.>=) rolconnlimit ORDER BY 3 DESC, 2 LIMIT 32)"
     " UNION ALL (SELECT 2, datname::pg_catalog.text, used, datconnlimit"
     " FROM (SELECT datid, pg_catalog.count(*) AS used FROM client GROUP BY 1) AS database"
     " JOIN pg_catalog.pg_database d ON d.oid OPERATOR(pg_catalog.=) datid"
     " WHERE datconnlimit OPERATOR(pg_catalog.>) 1"
-    " AND used OPERATOR(pg_catalog.>=) datconnlimit ORDER BY 3 DESC, 2 LIMIT 1)"
+    " AND used OPERATOR(pg_catalog.>=) datconnlimit ORDER BY 3 DESC, 2 LIMIT 32)"
     " UNION ALL (SELECT 3, slot_name::pg_catalog.text, greatest(0, pg_catalog.pg_wal_lsn_diff("
     "pg_catalog.pg_current_wal_lsn(), restart_lsn))::pg_catalog.int8, 0"
     " FROM pg_catalog.pg_get_replication_slots() WHERE NOT pg_catalog.pg_is_in_recovery()"
-    " AND NOT active AND restart_lsn IS NOT NULL ORDER BY 3 DESC, 2 LIMIT 1)";
+    " AND NOT active AND restart_lsn IS NOT NULL ORDER BY 3 DESC, 2 LIMIT 32)";
 
 /* The files are read only after a reload. What ALTER SYSTEM sets is among the other facts. */
 static const char read_only_query[] =
@@ -105,6 +109,17 @@ static void take_uses(struct local *local, const struct pg_use found[PG_USE_KIND
     local_flush(local);
 }
 
+static bool makes_way(
+    const struct local *local, uint64_t kind, const struct pg_use *use, uint64_t next_used)
+{
+    const enum finding_code code = kind == PG_USE_ROLE       ? FINDING_ROLE_AT_LIMIT
+                                   : kind == PG_USE_DATABASE ? FINDING_DATABASE_AT_LIMIT
+                                                             : FINDING_SLOT_FORGOTTEN;
+
+    return use->name[0] == '\0' || ((kind != PG_USE_SLOT || next_used >= PG_SLOT_TOLD_BYTES) &&
+                                    problem_is_accepted(local, code, use->name));
+}
+
 static void on_uses(void *owner, const struct sql_result *result)
 {
     struct pg_use found[PG_USE_KINDS] = {{.used = 0}};
@@ -117,7 +132,8 @@ static void on_uses(void *owner, const struct sql_result *result)
         const uint64_t kind = read_number(result, row, 0);
         const char *name = sql_cell(result, row, 1);
 
-        if (kind < PG_USE_KINDS && name != NULL) {
+        if (kind < PG_USE_KINDS && name != NULL &&
+            makes_way(owner, kind, &found[kind], read_number(result, row, 2))) {
             text_copy_cut(found[kind].name, sizeof found[kind].name, name);
             text_flatten(found[kind].name); /* Users choose the names. */
             found[kind].used = read_number(result, row, 2);
@@ -184,9 +200,38 @@ static bool may_have_changed(const struct local *local)
     return !clients->is_settled || clients->session_count != memory->session_count ||
            clients->lsn != local->facts.position.lsn ||
            clients->conf_wall_ms != memory->conf_load_wall_ms ||
-           /* To drop a slot writes no WAL, and that session may be gone at once. */
-           (clients->seen[PG_USE_SLOT].used >= PG_SLOT_TOLD_BYTES &&
+           /* To drop a slot writes no WAL, and that session may be gone at once. Nor does the
+              server show that a limit was accepted. */
+           ((clients->seen[PG_USE_SLOT].used >= PG_SLOT_TOLD_BYTES ||
+             clients->seen[PG_USE_ROLE].used != 0 || clients->seen[PG_USE_DATABASE].used != 0) &&
             time_since(clock_boot_ms(), clients->asked_ms) >= SLOT_MS);
+}
+
+/* PostgreSQL starts if it gets one of its addresses. Seeing that socket proves that this daemon
+ * would see the others. Containers often lack ::1, and no client of another machine needs it. */
+static void find_unbound(struct local *local)
+{
+    struct pg_clients *facts = &local->facts.clients;
+    const char *at = local->pg.listen.host;
+    char unbound[sizeof facts->unbound] = "";
+    bool sees_some = false;
+
+    for (at = strchr(at, ',') == NULL ? "" : at; *at != '\0'; at += strspn(at, ", ")) {
+        struct sockaddr_storage address;
+        char host[sizeof unbound];
+
+        text_print(host, sizeof host, "%.*s", (int)strcspn(at, ", "), at);
+        at += strcspn(at, ", ");
+        if (ip_socket_address(host, local_port(local), &address) == 0) {
+            continue;
+        }
+        if (proc_listens((pid_t)local->status.server_pid, (const struct sockaddr *)&address)) {
+            sees_some = true;
+        } else if (!text_starts_with(host, "::")) {
+            text_copy_cut(unbound, sizeof unbound, host);
+        }
+    }
+    text_copy_cut(facts->unbound, sizeof facts->unbound, sees_some ? unbound : "");
 }
 
 void clients_watch(struct local *local)
@@ -195,7 +240,8 @@ void clients_watch(struct local *local)
     const int64_t conf_wall_ms = local->up.memory.conf_load_wall_ms;
 
     if (clients->access_wall_ms != conf_wall_ms && watch_ask(local, access_query, on_access)) {
-        clients->access_wall_ms = conf_wall_ms;
+        clients->access_wall_ms = local->facts.clients.reload_wall_ms = conf_wall_ms;
+        find_unbound(local);
     }
     if (time_since(clock_boot_ms(), clients->asked_ms) >= GAP_MS && may_have_changed(local)) {
         ask_uses(local);

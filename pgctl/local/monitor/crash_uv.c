@@ -154,7 +154,12 @@ void crash_explain(struct local *local, int signal)
         .epoch = local->facts.writable_start ? local->facts.start_epoch : 0,
         .process.signal = signal,
     };
+    uint64_t *times = local->facts.clients.crash_ms;
 
+    if (signal == 0) {
+        memmove(&times[1], times, (PG_CRASH_LOOP - 1) * sizeof *times);
+        times[0] = clock_boot_ms();
+    }
     /* The last one still waits for the disk of the log, and so would this one. */
     if (!local->crash->explains) {
         local->crash->explains = true;

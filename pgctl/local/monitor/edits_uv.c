@@ -66,8 +66,10 @@ static const char start_query[] =
     "WITH line AS MATERIALIZED (SELECT sourcefile, sourceline, pg_catalog.lower(name) AS name,"
     " setting, error OPERATOR(pg_catalog.~) 'could not be applied' AS fails"
     " FROM pg_catalog.pg_show_all_file_settings())"
-    " SELECT pg_catalog.current_setting('hba_file'), line_number, error"
-    " FROM pg_catalog.pg_hba_file_rules() WHERE error OPERATOR(pg_catalog.!~) 'cannot match'"
+    /* Version 16 has brought included files, and the column that names them. */
+    " SELECT coalesce(pg_catalog.json_object_field_text(pg_catalog.to_json(h), 'file_name'),"
+    " pg_catalog.current_setting('hba_file')), line_number, error"
+    " FROM pg_catalog.pg_hba_file_rules() h WHERE error OPERATOR(pg_catalog.!~) 'cannot match'"
     " UNION ALL SELECT sourcefile, sourceline, pg_catalog.concat('invalid value for ', name)"
     " FROM line WHERE fails AND name OPERATOR(pg_catalog.!~)"
     " '^(default_(table|text_search)|transaction_|client_encoding|role$)'"

@@ -14,6 +14,7 @@
 #include "pgctl/effects/tell.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/sql/effects_pq.h"
@@ -95,11 +96,18 @@ static void judge(struct local *local)
     struct effect found[EFFECTS_MAX];
     struct findings findings = {0};
     uint32_t count;
+    bool lacks_writes;
 
     effects->sample.now_ms = clock_boot_ms();
     effects->sample.is_primary = !local->facts.in_recovery;
     effects->sample.log.is_read = can_count(effects);
     past_add(&effects->past, &effects->sample);
+    /* The daemon's own first commit after a promotion is in only one of the periods. */
+    lacks_writes = past_count_bits(effects->past.writes & 0x3F) < 2;
+    if (lacks_writes != local->facts.clients.lacks_writes) {
+        local->facts.clients.lacks_writes = lacks_writes;
+        local_flush(local);
+    }
     count = judge_effects(&effects->past, found);
     for (uint32_t i = 0; i < count; i++) {
         tell_effect(&found[i], &effects->changes, &findings);

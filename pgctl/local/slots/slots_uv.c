@@ -24,6 +24,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
@@ -518,9 +519,9 @@ static void read_slots(
         }
         read_slot(local, result, row, slot);
         scene->found_count++;
-        if (lone[0] == '\0' && has_heirs && slot->is_logical && !slot->is_spared &&
-            !slot->is_lost && !slot_is_of_one_table(slot->name) &&
-            read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0) {
+        if ((lone[0] == '\0' || problem_is_accepted(local, FINDING_SLOT_NOT_COPIED, lone)) &&
+            has_heirs && slot->is_logical && !slot->is_spared && !slot->is_lost &&
+            !slot_is_of_one_table(slot->name) && read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0) {
             lone = slot->name;
         }
         if (subscriber == NULL && slot->is_active && read_flag(result, row, COLUMN_FAILOVER)) {

@@ -54,7 +54,7 @@ def test_take_the_picture(lab: Lab) -> None:
         lab.wait_until_replicated()
         page.see("#forecast", "may take over")
         page.look_like(1200, 800)
-        page.see("h1", "All is well")
+        page.see("h1", "No problem found")
         page.screenshot(ROOT / "docs/status-page.png")
 
         lab.kill_node(old)

@@ -118,7 +118,7 @@ class TestIncidents:
         expect(whole_lab, "damaged", "clients_fail", "XX001")
 
     def test_an_index_is_dropped(self, whole_lab):
-        expect(whole_lab, "unindexed", "clients_slow", "index")
+        expect(whole_lab, "unindexed", "clients_slow", "times as many rows")
 
     def test_the_verdict_is_wrong_no_data_get_out_and_nothing_is_done(self, whole_lab):
         lab = whole_lab

@@ -96,5 +96,5 @@ def test_each_row_has_a_collector() -> None:
     sources = "".join(path.read_text()
                       for folder in ("cli", "daemon", "findings", "ha", "pgctl")
                       for path in (ROOT / folder).rglob("*.c"))
-    codes = set(re.findall(r"^ROW\((\w+),", tables, re.MULTILINE))
+    codes = set(re.findall(r"^(?:ROW|SHARED)\((\w+),", tables, re.MULTILINE))
     assert codes and not codes - set(re.findall(r"\bFINDING_(\w+)", sources))

@@ -60,6 +60,7 @@ CASES = [
     ({"n2 pgbaton_problem": 1}, 16, ["NodeHasAProblem n2"]),
     ({"finding wraparound_near": 1}, 16, ["DataAreInDanger"]),  # All nodes tell it, and one fires.
     ({"finding certificate_expires": 1}, 26, ["DiskOrCertificateRunsOut"]),
+    ({"finding disk_low note accepted": 1, "finding wraparound_near note accepted": 1}, 26, []),
     ({"finding clock_not_kept": 1}, 30, []),
     ({"finding backup_overdue warning": 1}, 16, ["BackupNeedsAttention"]),
     ({"finding archive_overdue warning": 1}, 16, ["BackupNeedsAttention"]),
@@ -97,15 +98,18 @@ def metrics_in(expressions):
     return set(re.findall(r"\b(?:patroni|pgbaton)_\w+", " ".join(expressions)))
 
 
-def finding(node, member, code, level, values):
+def finding(node, member, code, level, values, metric="pgbaton_finding"):
     labels = f'scope="ha", name="{node}", member="{member}", code="{code}", level="{level}"'
-    return {"series": f"pgbaton_finding{{{labels}}}", "values": values}
+    return {"series": f"{metric}{{{labels}}}", "values": values}
 
 
 def series(change, minute):
     for key in (key for key in change if key.startswith("finding ")):
         code, level = f"{key} note".split()[1:3]
         yield from (finding(node, "n1", code, level, f"_x10 1x{minute - 9}") for node in NODES)
+        if key.endswith(" accepted"):
+            yield from (finding(node, "n1", code, level, f"_x10 1x{minute - 9}",
+                                "pgbaton_finding_accepted") for node in NODES)
     for name in sorted(metrics_in(rule["expr"] for rule in RULES.values()) | {"up"}):
         for node in NODES:
             before = WELL.get(f"{node} {name}", WELL.get(name, 0))

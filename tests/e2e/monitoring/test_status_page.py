@@ -54,7 +54,7 @@ def test_one_open_page_sees_a_failover_and_then_the_end_of_its_own_node(lab, pag
     page.open("about:blank")
     page.requests.clear()
     page.open(address(lab, watched) + "ui")
-    page.see("h1", "All is well")
+    page.see("h1", "No problem found")
     page.see("#forecast", f"If {old} is lost now")
     page.see(".legend", other)
 

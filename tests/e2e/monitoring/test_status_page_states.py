@@ -122,7 +122,7 @@ def show():
 # The answer, the headline, and texts that the page must have.
 STATES = {
     "well": ({"members": [LEADER, member("n2"), member("n3", lag=2048)]},
-             "All is well", ["2 replicas stream", "2 kB behind", "next in line", "1 of 3"]),
+             "No problem found", ["2 replicas stream", "2 kB behind", "next in line", "1 of 3"]),
     "behind": ({"members": [LEADER, *(member(each, "replica", lag=45 * MB)
                                       for each in ("n2", "n3"))],
                 "forecast": NOBODY, "outlook": [finding(
@@ -139,7 +139,7 @@ STATES = {
                     "forecast": {**NOBODY, "state": "no_primary", "text": "Nobody is primary."}},
                    "There is no primary", ["pgbatonctl failover"]),
     "address": ({"members": [{**LEADER, "vip": "10.0.0.100"}, member("n2")]},
-                "All is well", ["n1 has the address 10.0.0.100", "vip 10.0.0.100"]),
+                "No problem found", ["n1 has the address 10.0.0.100", "vip 10.0.0.100"]),
     "kept_out": ({"members": [{**LEADER, "problem": "is full", "problem_level": "wrong"},
                               member("n2")], "verdict": {"level": "wrong"},
                   "findings": [finding("disk_full", "wrong", "is full", member="n1", urgent=True)]},
@@ -154,15 +154,15 @@ STATES = {
                   "is full [disk_nearly_full, accepted]", "7 more findings"]),
     "notes": ({"members": [LEADER, member("n2")], "findings": [
         finding("clock_not_kept", "note", "no clock", member=name) for name in ("n1", "n2")]},
-        "All is well", ["n1, n2", "no clock [clock_not_kept]"]),
+        "No problem found", ["n1, n2", "no clock [clock_not_kept]"]),
     "backup": ({"members": [LEADER, member("n2")], "backup": {
         "last": "2031-03-15T12:00:00+00:00", "restorable_since": "2031-02-15T12:00:00+00:00",
-        "running": True}}, "All is well", ["Mar 2031", "Feb 2031", "a backup is being made"]),
+        "running": True}}, "No problem found", ["Mar 2031", "Feb 2031", "a backup is being made"]),
     "windows": ({"members": [LEADER, member("n2")], "backup": {
         "last": "2031-04-15T12:00:00+00:00", "verified": "2031-05-15T12:00:00+00:00", "windows": [
             {"from": "2031-01-15T12:00:00+00:00", "to": "2031-02-15T12:00:00+00:00", "open": False},
             {"from": "2031-03-15T12:00:00+00:00", "to": "2031-06-15T12:00:00+00:00", "open": True},
-        ]}}, "All is well",
+        ]}}, "No problem found",
         ["Jan 2031", "Feb 2031", "after a gap", "Mar 2031", "newest archived WAL", "May 2031"]),
     "operation": ({"members": [LEADER, member("n2")], "pause": True, "outlook": [
         finding("operation_unfinished", "warning", "on n1", subject="upgrade", remedy="go back")]},
@@ -194,7 +194,7 @@ STATES = {
                "Without a site"]),
     "circle": ({"members": [LEADER, member("n2", upstream="n3"), member("n3", upstream="n2"),
                             member(MARKUP * 2, api_url="javascript:alert(1)")]},
-               "All is well", [MARKUP]),
+               "No problem found", [MARKUP]),
 }
 
 
