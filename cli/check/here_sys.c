@@ -1,12 +1,10 @@
 #include "cli/check/here_sys.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <ifaddrs.h>
 #include <linux/magic.h>
 #include <netdb.h>
 #include <netinet/in.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +19,7 @@
 #include "base/ip_sys.h"
 #include "base/name.h"
 #include "cli/check/here_postgres_sys.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/run_sys.h"
@@ -117,49 +116,24 @@ static void look_at_port(
 
 /* --- Partners. --- */
 
-static int wait_for_connection(int fd)
-{
-    struct pollfd pollfd = {.fd = fd, .events = POLLOUT};
-    socklen_t size = sizeof(int);
-    int code = 0;
-
-    if (poll(&pollfd, 1, CONNECT_MS) != 1) {
-        return ETIMEDOUT;
-    }
-    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &size) == 0 ? code : errno;
-}
-
-static int try_connection(const struct addrinfo *found)
-{
-    const int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    int code = 0;
-
-    if (fd == -1) {
-        return errno;
-    }
-    if (connect(fd, found->ai_addr, found->ai_addrlen) != 0) {
-        code = errno == EINPROGRESS ? wait_for_connection(fd) : errno;
-    }
-    (void)close(fd);
-    return code;
-}
-
 static void look_at_partner(const struct conf_address *address, struct here_partner *partner)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *found = NULL;
-    char port[8];
+    char host[NI_MAXHOST] = "";
     int code;
 
     value_print_address(address, partner->address);
-    (void)snprintf(port, sizeof port, "%u", (unsigned)address->port);
-    code = getaddrinfo(address->host, port, &hints, &found);
+    code = getaddrinfo(address->host, NULL, &hints, &found);
     partner->reach = HERE_REACH_SILENT;
     if (code != 0) {
         text_copy_cut(partner->why, sizeof partner->why, gai_strerror(code));
         return;
     }
-    code = try_connection(found);
+    code = getnameinfo(
+               found->ai_addr, found->ai_addrlen, host, sizeof host, NULL, 0, NI_NUMERICHOST) == 0
+               ? place_knock(host, address->port, CONNECT_MS)
+               : EINVAL;
     freeaddrinfo(found);
     if (code == 0 || code == ECONNREFUSED) {
         partner->reach = code == 0 ? HERE_REACH_OPEN : HERE_REACH_REFUSED;
@@ -170,26 +144,12 @@ static void look_at_partner(const struct conf_address *address, struct here_part
 
 /* --- Directories. --- */
 
-/* The directory itself, or the nearest one above it that exists. */
-static void find_existing(const char *path, char found[PATH_SIZE])
-{
-    text_copy_cut(found, PATH_SIZE, path);
-    while (!file_exists(found) && !text_equal(found, "/")) {
-        char *slash = strrchr(found, '/');
-
-        if (slash == NULL) {
-            return;
-        }
-        slash[slash == found ? 1 : 0] = '\0';
-    }
-}
-
 static void look_at_dir(const char *path, struct here_dir *dir, char found[PATH_SIZE])
 {
     struct statfs volume;
 
     *dir = (struct here_dir){.path = path, .exists = file_exists(path)};
-    find_existing(path, found);
+    dirs_find_existing(DIRS_PATH("%s/.", path), found);
     dir->can_write =
         access(found, W_OK | X_OK) == 0 || (!dir->exists && text_equal(path, SERVICE_DIR));
     dir->is_memory = statfs(found, &volume) == 0 &&
@@ -221,14 +181,6 @@ static uint32_t measure_sync(const char *dir)
     end_ms = clock_boot_ms();
     (void)close(fd);
     return (uint32_t)((end_ms - start_ms) / SYNC_WRITES);
-}
-
-static bool has_file(const char *dir, const char *name)
-{
-    char path[PATH_SIZE];
-    const int length = snprintf(path, sizeof path, "%s/%s", dir, name);
-
-    return length > 0 && (size_t)length < sizeof path && file_exists(path);
 }
 
 bool here_is_container(void)
@@ -264,7 +216,7 @@ static void look_at_postgresql(const struct conf_postgresql *postgresql, struct 
         here->has_other_files = here->data_major == 0 && here->data_dir.can_write &&
                                 !place_is_empty(postgresql->data_dir);
         /* The daemon was stopped or killed, and its PostgreSQL still runs. */
-        if (has_file(postgresql->data_dir, "postmaster.pid")) {
+        if (file_exists(DIRS_PATH("%s/postmaster.pid", postgresql->data_dir))) {
             here->ports[here->port_count - 1].is_taken = false;
         }
     }

@@ -165,10 +165,7 @@ static bool is_dir(const char *path)
 /* pg_wal may be a link to a directory beside it. */
 static bool holds_wal(const char *data, const char *path)
 {
-    char wal[PATH_MAX];
-
-    (void)snprintf(wal, sizeof wal, "%s/pg_wal", data);
-    return is_dir(path) && dirs_lies_in(wal, path);
+    return is_dir(path) && dirs_lies_in(DIRS_PATH("%s/pg_wal", data), path);
 }
 
 /* The daemon makes its copies of configuration files anew. */
@@ -195,12 +192,10 @@ static enum status find_configuration(
 /* In a directory that others share, a folder comes along only if it is one for included files. */
 static bool is_for_includes(const char *new_data, const char *path, const char *name)
 {
-    char version[PATH_MAX + 16];
     bool has_configuration = text_ends_with(name, ".d");
     struct err err;
 
-    (void)snprintf(version, sizeof version, "%s/PG_VERSION", path);
-    return !file_exists(version) && !dirs_lies_in(new_data, path) &&
+    return !file_exists(DIRS_PATH("%s/PG_VERSION", path)) && !dirs_lies_in(new_data, path) &&
            dirs_each(path, find_configuration, &has_configuration, &err) == STATUS_OK &&
            has_configuration;
 }
@@ -259,16 +254,15 @@ static enum status stash_entry(const char *path, const char *name, void *context
     const struct stashing *stashing = context;
     const enum owned_by owner = owned_judge(name, is_dir(path), stashing->configuration);
     const char *kind = owner == OWNED_BY_UNKNOWN ? OWNED_UNKNOWN_DIR : OWNED_NODE_DIR;
-    char to[2 * PATH_MAX];
     enum status status;
 
     if (owner == OWNED_BY_DATABASE || holds_wal(stashing->data, path)) {
         return STATUS_OK;
     }
-    (void)snprintf(to, sizeof to, "%s/%s", stashing->dir, kind);
-    status = file_make_dirs(to, 0700, err);
-    (void)snprintf(to, sizeof to, "%s/%s/%s", stashing->dir, kind, name);
-    return status != STATUS_OK ? status : file_rename(path, to, err);
+    status = file_make_dirs(DIRS_PATH("%s/%s", stashing->dir, kind), 0700, err);
+    return status != STATUS_OK
+               ? status
+               : file_rename(path, DIRS_PATH("%s/%s/%s", stashing->dir, kind, name), err);
 }
 
 /* The caller frees `configuration`, even after a failure. */

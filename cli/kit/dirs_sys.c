@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,17 @@
 
 #include "base/file_sys.h"
 #include "base/text.h"
+
+const char *dirs_print(char path[PATH_MAX], const char *format, ...)
+{
+    va_list args;
+    int length;
+
+    va_start(args, format);
+    length = vsnprintf(path, PATH_MAX, format, args);
+    va_end(args);
+    return length >= 0 && length < PATH_MAX ? path : "";
+}
 
 void dirs_resolve(const char *path, char real[DIRS_PATH_SIZE])
 {
@@ -46,6 +58,17 @@ void dirs_find_parent(const char *path, char parent[DIRS_PATH_SIZE])
 
     (void)snprintf(
         parent, DIRS_PATH_SIZE, "%.*s", length > 0 ? length : 1, length > 0 ? path : "/");
+}
+
+void dirs_find_existing(const char *path, char existing[DIRS_PATH_SIZE])
+{
+    char below[DIRS_PATH_SIZE];
+
+    dirs_find_parent(path, existing);
+    while (!file_exists(existing) && !text_equal(existing, "/")) {
+        text_copy_cut(below, sizeof below, existing);
+        dirs_find_parent(below, existing);
+    }
 }
 
 static mode_t mode_of(const char *path)

@@ -77,17 +77,9 @@ void this_node_apply(struct this_node *node, const struct node *config)
     conf_tls_imply(conf, node->dynamic.standby_cluster.active, tree, &node->postgresql);
 }
 
-static bool has_file(const char *dir, const char *name)
-{
-    char path[THIS_NODE_PATH_SIZE];
-    const int length = snprintf(path, sizeof path, "%s/%s", dir, name);
-
-    return length > 0 && (size_t)length < sizeof path && file_exists(path);
-}
-
 bool this_node_was_member(const char *store_dir)
 {
-    return has_file(store_dir, "data.mdb");
+    return file_exists(DIRS_PATH("%s/data.mdb", store_dir));
 }
 
 /* Without a lock file there was no daemon yet, and none is made for it. */
@@ -96,7 +88,7 @@ bool this_node_runs(const char *store_dir)
     struct err err;
     int fd;
 
-    if (!has_file(store_dir, "owner.lock")) {
+    if (!file_exists(DIRS_PATH("%s/owner.lock", store_dir))) {
         return false;
     }
     if (disk_lock(store_dir, &fd, &err) == STATUS_OK) {
@@ -164,7 +156,6 @@ void this_node_look_at_programs(
 void this_node_find_config(
     const struct conf_postgresql *conf, const char *data_dir, struct this_node_config *config)
 {
-    char path[sizeof config->file];
     char file[THIS_NODE_PATH_SIZE];
     char dir[THIS_NODE_PATH_SIZE];
     char text[8192];
@@ -174,14 +165,13 @@ void this_node_find_config(
     text_copy_cut(
         config->base_name, sizeof config->base_name,
         conf->config_base_name == NULL ? "postgresql" : conf->config_base_name);
-    (void)snprintf(path, sizeof path, "%s/postmaster.opts", data_dir);
-    if (file_read(path, text, sizeof text, NULL, &err) == STATUS_OK &&
+    if (file_read(DIRS_PATH("%s/postmaster.opts", data_dir), text, sizeof text, NULL, &err) ==
+            STATUS_OK &&
         opts_find_config(text, file, dir, sizeof file) && text_ends_with(file, ".conf") &&
         file_exists(file)) {
         dirs_find_parent(file, dir);
-        (void)snprintf(path, sizeof path, "%s/PG_VERSION", dir);
         /* A copy has the file of its original, whose directory is not ours. */
-        if (!file_exists(path) || dirs_lies_in(data_dir, dir)) {
+        if (!file_exists(DIRS_PATH("%s/PG_VERSION", dir)) || dirs_lies_in(data_dir, dir)) {
             dirs_copy_path(config->dir, dir);
             file[strlen(file) - strlen(".conf")] = '\0';
             text_copy_cut(config->base_name, sizeof config->base_name, strrchr(file, '/') + 1);
@@ -191,10 +181,10 @@ void this_node_find_config(
         (dirs_lies_in(config->dir, data_dir) && dirs_lies_in(data_dir, config->dir))) {
         config->dir[0] = '\0';
     }
-    (void)snprintf(
-        path, sizeof path, "%s/%s.conf", config->dir[0] != '\0' ? config->dir : data_dir,
-        config->base_name);
-    text_copy_cut(config->file, sizeof config->file, path);
+    text_copy_cut(
+        config->file, sizeof config->file,
+        DIRS_PATH(
+            "%s/%s.conf", config->dir[0] != '\0' ? config->dir : data_dir, config->base_name));
 }
 
 static void add_parameters(const struct node *parameters, struct text *out)
@@ -227,7 +217,6 @@ uint32_t this_node_try_parameters(
 {
     char above[] = "/tmp/pgbaton.check.XXXXXX";
     char dir[sizeof above + 32];
-    char path[sizeof dir + 32];
     static char settings[CONF_FILE_BYTES];
     uint32_t count = 0;
     struct text text;
@@ -240,10 +229,10 @@ uint32_t this_node_try_parameters(
         return 0;
     }
     (void)snprintf(dir, sizeof dir, "%s/%s", above, TRIAL_DIR);
-    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", dir);
-    if (mkdir(dir, 0700) == 0 && file_replace(path, "", 0, 0600, &err) == STATUS_OK) {
-        (void)snprintf(path, sizeof path, "%s/postgresql.conf", dir);
-        if (file_replace(path, settings, text.length, 0600, &err) == STATUS_OK) {
+    if (mkdir(dir, 0700) == 0 &&
+        file_replace(DIRS_PATH("%s/postgresql.auto.conf", dir), "", 0, 0600, &err) == STATUS_OK) {
+        if (file_replace(DIRS_PATH("%s/postgresql.conf", dir), settings, text.length, 0600, &err) ==
+            STATUS_OK) {
             count = ask_postgres(postgres, dir, complaints);
         }
     }

@@ -1,6 +1,5 @@
 #include "cli/kit/server_sys.h"
 
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,6 +10,7 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/time.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/run_sys.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/sql/login.h"
@@ -28,18 +28,12 @@ enum {
     LINE_COUNT
 };
 
-static const char *join(const char *dir, const char *name, char path[PATH_MAX])
-{
-    return snprintf(path, PATH_MAX, "%s/%s", dir, name) < PATH_MAX ? path : "";
-}
-
 uint32_t server_read_version(const char *dir)
 {
-    char path[PATH_MAX];
     char version[32];
     struct err err;
 
-    return file_read(join(dir, "PG_VERSION", path), version, sizeof version, NULL, &err) ==
+    return file_read(DIRS_PATH("%s/PG_VERSION", dir), version, sizeof version, NULL, &err) ==
                    STATUS_OK
                ? (uint32_t)strtoul(version, NULL, 10)
                : 0;
@@ -48,11 +42,10 @@ uint32_t server_read_version(const char *dir)
 enum status server_read_pid(const char *dir, struct postmaster *postmaster, struct err *err)
 {
     const char *lines[LINE_COUNT];
-    char path[PATH_MAX];
     char text[4096];
     char *rest = text;
     const enum status status =
-        file_read(join(dir, "postmaster.pid", path), text, sizeof text, NULL, err);
+        file_read(DIRS_PATH("%s/postmaster.pid", dir), text, sizeof text, NULL, err);
 
     for (size_t i = 0; i < LINE_COUNT; i++) {
         lines[i] = rest == NULL ? "" : strsep(&rest, "\n");
@@ -65,7 +58,8 @@ enum status server_read_pid(const char *dir, struct postmaster *postmaster, stru
     text_copy_cut(postmaster->address, sizeof postmaster->address, lines[LINE_ADDRESS]);
     text_copy_cut(
         postmaster->socket_dir, sizeof postmaster->socket_dir,
-        postmaster->has_relative_socket ? join(dir, lines[LINE_SOCKET], path) : lines[LINE_SOCKET]);
+        postmaster->has_relative_socket ? DIRS_PATH("%s/%s", dir, lines[LINE_SOCKET])
+                                        : lines[LINE_SOCKET]);
     return status;
 }
 
@@ -90,13 +84,12 @@ enum status server_find_socket(const char *dir, struct postmaster *postmaster, s
 bool server_may_run(const char *dir)
 {
     struct postmaster postmaster;
-    char path[PATH_MAX];
     struct stat data;
     struct stat cwd;
     struct err err;
 
     if (server_read_pid(dir, &postmaster, &err) != STATUS_OK) {
-        return file_exists(join(dir, "postmaster.pid", path));
+        return file_exists(DIRS_PATH("%s/postmaster.pid", dir));
     }
     return postmaster.pid > 0 && kill(postmaster.pid, 0) == 0 &&
            (!proc_stat_link(postmaster.pid, "cwd", &cwd) || stat(dir, &data) != 0 ||
@@ -106,13 +99,12 @@ bool server_may_run(const char *dir)
 enum status server_read_control(
     const char *programs, const char *dir, struct controldata *control, struct err *err)
 {
-    char path[PATH_MAX];
     char output[OUTPUT_SIZE];
-    const char *const argv[] = {join(programs, "pg_controldata", path), dir, NULL};
+    const char *const argv[] = {DIRS_PATH("%s/pg_controldata", programs), dir, NULL};
 
     return run_program(argv, output, sizeof output) == 0
                ? controldata_parse(output, control, err)
-               : ERR(err, IO, "%s cannot read \"%s\": %s", path, dir, output);
+               : ERR(err, IO, "%s cannot read \"%s\": %s", argv[0], dir, output);
 }
 
 /* pg_ctl has a time limit of its own. */
@@ -133,8 +125,7 @@ static enum status run_pg_ctl(
 /* pg_ctl hands its paths to a shell, so it gets none that could need quotes. */
 enum status server_start(const char *programs, const char *dir, const char *log, struct err *err)
 {
-    char path[PATH_MAX];
-    const char *pg_ctl = join(programs, "pg_ctl", path);
+    const char *pg_ctl = DIRS_PATH("%s/pg_ctl", programs);
     const char *const argv[] = {pg_ctl, "start", "-s", "-t", "86400", "-D", ".", "-l", log, NULL};
 
     return run_pg_ctl(argv, dir, dir, err);
@@ -144,18 +135,17 @@ enum status server_stop(
     const char *programs, const char *dir, uint32_t seconds, bool insists, struct err *err)
 {
     static const char *const modes[] = {"--mode=fast", "--mode=immediate"};
-    char path[PATH_MAX];
-    char limit[32];
-    const char *pg_ctl = join(programs, "pg_ctl", path);
+    const char *pg_ctl = DIRS_PATH("%s/pg_ctl", programs);
 
-    (void)snprintf(limit, sizeof limit, "--timeout=%u", (unsigned)seconds);
     for (size_t i = 0; server_may_run(dir); i++) {
         if (i == (insists ? ARRAY_SIZE(modes) : 1)) {
             return err->status;
         }
         if (run_pg_ctl(
-                (const char *const[]){pg_ctl, "stop", modes[i], limit, "-s", "-D", dir, NULL}, NULL,
-                dir, err) == STATUS_OK) {
+                (const char *const[]){
+                    pg_ctl, "stop", modes[i], DIRS_PATH("--timeout=%u", (unsigned)seconds), "-s",
+                    "-D", dir, NULL},
+                NULL, dir, err) == STATUS_OK) {
             break;
         }
     }

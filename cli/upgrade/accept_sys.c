@@ -22,19 +22,15 @@
  */
 static bool ask(const struct upgrade *upgrade, const char *name, char output[OUTPUT_SIZE])
 {
-    char program[UPGRADE_FILE_SIZE];
     char file[UPGRADE_FILE_SIZE];
-    char config[UPGRADE_FILE_SIZE + 32];
-    char data[UPGRADE_FILE_SIZE];
     const char *last;
 
     dirs_config_file(upgrade, true, file);
-    (void)snprintf(program, sizeof program, "%s/postgres", upgrade->new_programs);
-    (void)snprintf(config, sizeof config, "--config_file=%s", file);
-    (void)snprintf(data, sizeof data, "--data_directory=%s", upgrade->new_data);
     if (run_program(
             (const char *const[]){
-                program, "-C", name, "-D", upgrade->new_data, config, data, "--lc_messages=C",
+                DIRS_PATH("%s/postgres", upgrade->new_programs), "-C", name, "-D",
+                upgrade->new_data, DIRS_PATH("--config_file=%s", file),
+                DIRS_PATH("--data_directory=%s", upgrade->new_data), "--lc_messages=C",
                 "--log_line_prefix=", "--log_min_messages=warning", NULL},
             output, OUTPUT_SIZE) != 0) {
         return false;
@@ -175,11 +171,11 @@ static bool has_library(const char *dir, const char *name)
 /* False if we cannot tell. Then only the primary finds out what is missing, by a start. */
 static bool find_libraries(const struct upgrade *upgrade, char dir[OUTPUT_SIZE])
 {
-    char program[UPGRADE_FILE_SIZE];
-
-    (void)snprintf(program, sizeof program, "%s/pg_config", upgrade->new_programs);
     if (!ask(upgrade, "dynamic_library_path", dir) || !text_equal(dir, "$libdir") ||
-        run_program((const char *const[]){program, "--pkglibdir", NULL}, dir, OUTPUT_SIZE) != 0) {
+        run_program(
+            (const char *const[]){
+                DIRS_PATH("%s/pg_config", upgrade->new_programs), "--pkglibdir", NULL},
+            dir, OUTPUT_SIZE) != 0) {
         return false;
     }
     dir[strcspn(dir, "\n")] = '\0';

@@ -8,6 +8,7 @@
 #include "base/name.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
+#include "cli/kit/swap_sys.h"
 #include "cli/member.h"
 #include "cli/upgrade/job.h"
 
@@ -66,7 +67,7 @@ static bool drop_note(const struct job *job)
 /* An upgrade has stopped half way. Each node goes back by itself. */
 static int undo(struct job *job)
 {
-    if (upgrade_node_has_left(job->ctl->settings.path)) {
+    if (swap_is_done(job->node.settings)) {
         const char *primary = "";
 
         if (find_primary(job, &primary) >= strtoul(job->to, NULL, 10)) {
@@ -109,7 +110,7 @@ int back_run(struct job *job, bool has_prepared)
 {
     const char *primary = "";
     unsigned long serving;
-    const bool has_left = upgrade_node_has_left(job->ctl->settings.path);
+    const bool has_left = swap_is_done(job->node.settings);
 
     if (!has_left && !job->node.witness &&
         server_read_version(job->node.upgrade.old_data) >= strtoul(job->to, NULL, 10)) {

@@ -8,6 +8,7 @@
 #include "base/name.h"
 #include "cli/cmd.h"
 #include "cli/kit/meet/arrival.h"
+#include "cli/kit/swap_sys.h"
 #include "cli/member.h"
 #include "cli/output/progress_sys.h"
 #include "cli/upgrade/job.h"
@@ -30,7 +31,7 @@ static int begin(struct job *job, const char *name, bool only_check)
     const struct node *leader;
     bool is_primary;
 
-    if (upgrade_node_has_left(job->ctl->settings.path)) {
+    if (swap_is_done(job->node.settings)) {
         return ctl_error(
             "this node has left its old version already: use --back or --done%s%s",
             log[0] != '\0' ? ". The output of the upgrade is in " : "", log);
@@ -68,7 +69,7 @@ static int begin(struct job *job, const char *name, bool only_check)
 
 static int stay(struct job *job)
 {
-    if (!upgrade_node_has_left(job->ctl->settings.path)) {
+    if (!swap_is_done(job->node.settings)) {
         return ctl_error("there is nothing left of an old version");
     }
     return upgrade_node_find(job->to, NULL, NULL, &job->node) == CTL_OK &&

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <time.h>
 
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "cli/kit/await.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/survey_sys.h"
 #include "pgctl/format/owned.h"
@@ -20,7 +20,8 @@
 #define CHOSEN  'c' /* One that somebody has set, and all other facts. */
 
 #define VALUE_SIZE 16384
-#define SLOT_TRIES 25 /* The daemon makes its slots when it serves. */
+#define POLL_MS    200
+#define SLOTS_MS   5000 /* The daemon makes its slots when it serves. */
 
 /* The parameters that are left out are those of the version, of the session and of the role. */
 static const char facts_sql[] =
@@ -211,7 +212,7 @@ static enum status read_new(const struct upgrade *upgrade, char **facts, struct 
 
 enum status compare_tell(const struct upgrade *upgrade, FILE *notes, struct err *err)
 {
-    const struct timespec pause = {.tv_nsec = 200000000};
+    struct await await = await_begin(NULL, SLOTS_MS, POLL_MS);
     char *before = NULL;
     char *after = NULL;
     size_t size = 0;
@@ -224,12 +225,9 @@ enum status compare_tell(const struct upgrade *upgrade, FILE *notes, struct err 
             "the temporary file with the settings of the old server cannot be read; compare them "
             "yourself");
     }
-    status = read_new(upgrade, &after, err);
-    for (int tries = 0; status == STATUS_OK && tries < SLOT_TRIES && lacks_slot(before, after);
-         tries++) {
-        (void)nanosleep(&pause, NULL);
+    do {
         status = read_new(upgrade, &after, err);
-    }
+    } while (status == STATUS_OK && lacks_slot(before, after) && await_more(&await));
     if (status == STATUS_OK) {
         if (tell(upgrade, before, after, false) == 0) {
             (void)puts("Settings, files and volumes are as before");

@@ -13,25 +13,13 @@
 
 /* --- Paths --- */
 
-/* The nearest directory above `path` that exists. */
-static void find_existing(const char *path, char existing[UPGRADE_PATH_SIZE])
-{
-    char below[UPGRADE_PATH_SIZE];
-
-    dirs_find_parent(path, existing);
-    while (!file_exists(existing) && !text_equal(existing, "/")) {
-        text_copy_cut(below, sizeof below, existing);
-        dirs_find_parent(below, existing);
-    }
-}
-
 static bool is_on_volume_of(const char *fresh, const char *old)
 {
     char existing[UPGRADE_PATH_SIZE];
     struct stat above;
     struct stat info;
 
-    find_existing(fresh, existing);
+    dirs_find_existing(fresh, existing);
     return stat(old, &info) != 0 || (stat(existing, &above) == 0 && above.st_dev == info.st_dev);
 }
 
@@ -42,7 +30,7 @@ static bool fits_beside(const char *fresh, const char *old)
     struct stat above;
     struct stat info;
 
-    find_existing(fresh, existing);
+    dirs_find_existing(fresh, existing);
     return stat(old, &info) != 0 || (is_on_volume_of(fresh, old) && stat(existing, &above) == 0 &&
                                      above.st_uid == info.st_uid);
 }
@@ -104,11 +92,10 @@ static void name_new_wal(
 
 static void find_wal(const char *data, char wal[UPGRADE_PATH_SIZE])
 {
-    char link[UPGRADE_FILE_SIZE];
+    const char *link = DIRS_PATH("%s/pg_wal", data);
     char target[UPGRADE_PATH_SIZE];
     ssize_t length;
 
-    (void)snprintf(link, sizeof link, "%s/pg_wal", data);
     length = readlink(link, target, sizeof target - 1);
     target[length > 0 ? length : 0] = '\0';
     if (length > 0 && target[0] != '/') {
@@ -221,11 +208,9 @@ static enum status each_tablespace(
     const char *data, uint32_t version, dirs_visitor *visit, void *context, struct err *err)
 {
     struct tablespace_walk walk = {.visit = visit, .context = context};
-    char links[UPGRADE_FILE_SIZE];
 
     (void)snprintf(walk.prefix, sizeof walk.prefix, "PG_%u_", version);
-    (void)snprintf(links, sizeof links, "%s/pg_tblspc", data);
-    return dirs_each(links, enter_tablespace, &walk, err);
+    return dirs_each(DIRS_PATH("%s/pg_tblspc", data), enter_tablespace, &walk, err);
 }
 
 /* --- The new ones --- */
@@ -258,7 +243,7 @@ static enum status check_place(const char *dir, const char *what, struct err *er
     if (dir[0] == '\0') {
         return STATUS_OK;
     }
-    find_existing(dir, existing);
+    dirs_find_existing(dir, existing);
     if (!file_is_writable(file_exists(dir) ? dir : existing)) {
         return ERR(
             err, INVALID,
@@ -274,7 +259,7 @@ static enum status check_data(const struct upgrade *upgrade, struct err *err)
 {
     char existing[UPGRADE_PATH_SIZE];
 
-    find_existing(upgrade->new_data, existing);
+    dirs_find_existing(upgrade->new_data, existing);
     if (upgrade->new_data[0] != '/' || strchr(upgrade->new_data + 1, '/') == NULL) {
         return ERR(
             err, INVALID,
@@ -365,17 +350,17 @@ static enum status remove_dir(const char *dir, struct err *err)
 
 enum status dirs_remove_new(const struct upgrade *upgrade, struct err *err)
 {
-    char stash[UPGRADE_FILE_SIZE];
     enum status status = each_tablespace(upgrade->old_data, upgrade->to, remove_entry, NULL, err);
 
-    (void)snprintf(stash, sizeof stash, "%s" OWNED_STASH_ENDING, upgrade->new_data);
     if (status == STATUS_OK && !dirs_lies_in(upgrade->old_config, upgrade->new_config)) {
         status = remove_dir(upgrade->new_config, err);
     }
     if (status == STATUS_OK && !dirs_lies_in(upgrade->old_wal, upgrade->new_wal)) {
         status = remove_dir(upgrade->new_wal, err);
     }
-    status = status != STATUS_OK ? status : file_remove_tree(stash, err);
+    status = status != STATUS_OK
+                 ? status
+                 : file_remove_tree(DIRS_PATH("%s" OWNED_STASH_ENDING, upgrade->new_data), err);
     return status != STATUS_OK ? status : file_remove_tree(upgrade->new_data, err);
 }
 

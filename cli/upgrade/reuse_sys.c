@@ -28,27 +28,18 @@
 #define ARCHIVE     "archive.tar"
 #define NAMES       "names"
 
+#define REST(data, name) DIRS_PATH("%s.rest/%s", (data), (name))
+
 #define PATH_SIZE     (UPGRADE_PATH_SIZE + 128)
 #define LINE_SIZE     2048
 #define CONTROL_BYTES 16384
 #define PIECE_BYTES   (4 << 20)
 
-static void rest_path(const char *data, const char *name, char path[PATH_SIZE])
-{
-    (void)snprintf(path, PATH_SIZE, "%s.rest%s%s", data, name[0] == '\0' ? "" : "/", name);
-}
-
-static void control_path(const char *data, const char *suffix, char path[PATH_SIZE])
-{
-    (void)snprintf(path, PATH_SIZE, "%s/global/pg_control%s", data, suffix);
-}
-
 static enum status run_controldata(
     const char *programs, const char *data, char output[CONTROL_BYTES], struct err *err)
 {
-    char program[PATH_SIZE];
+    const char *program = DIRS_PATH("%s/pg_controldata", programs);
 
-    (void)snprintf(program, sizeof program, "%s/pg_controldata", programs);
     return run_program((const char *const[]){program, data, NULL}, output, CONTROL_BYTES) == 0
                ? STATUS_OK
                : ERR(err, IO, "%s %s failed: %s", program, data, output);
@@ -71,22 +62,22 @@ static enum status keep_controldata(
     struct err *err)
 {
     char output[CONTROL_BYTES];
-    char path[PATH_SIZE];
     enum status status = run_controldata(programs, data, output, err);
 
-    rest_path(upgrade->new_data, name, path);
-    return status == STATUS_OK ? file_replace(path, output, strlen(output), 0600, err) : status;
+    return status == STATUS_OK
+               ? file_replace(REST(upgrade->new_data, name), output, strlen(output), 0600, err)
+               : status;
 }
 
 /* --- On the node of the primary --- */
 
 enum status reuse_begin(const struct upgrade *upgrade, struct err *err)
 {
-    char dir[PATH_SIZE];
     enum status status = reuse_remove(upgrade, err);
 
-    rest_path(upgrade->new_data, "", dir);
-    status = status == STATUS_OK ? file_make_dirs(dir, 0700, err) : status;
+    status = status == STATUS_OK
+                 ? file_make_dirs(DIRS_PATH("%s.rest", upgrade->new_data), 0700, err)
+                 : status;
     return status == STATUS_OK
                ? keep_controldata(
                      upgrade->old_programs, upgrade->old_data, upgrade, OLD_CONTROL, err)
@@ -95,13 +86,12 @@ enum status reuse_begin(const struct upgrade *upgrade, struct err *err)
 
 struct pg_position reuse_old_checkpoint(const struct upgrade *upgrade)
 {
-    char path[PATH_SIZE];
     char text[CONTROL_BYTES];
     struct controldata control;
     struct err err;
 
-    rest_path(upgrade->new_data, OLD_CONTROL, path);
-    return file_read(path, text, sizeof text, NULL, &err) == STATUS_OK &&
+    return file_read(REST(upgrade->new_data, OLD_CONTROL), text, sizeof text, NULL, &err) ==
+                       STATUS_OK &&
                    controldata_parse(text, &control, &err) == STATUS_OK
                ? (struct pg_position){.timeline = control.timeline, .lsn = control.checkpoint_lsn}
                : (struct pg_position){.lsn = 0};
@@ -109,32 +99,25 @@ struct pg_position reuse_old_checkpoint(const struct upgrade *upgrade)
 
 bool reuse_has_begun(const struct upgrade *upgrade)
 {
-    char dir[PATH_SIZE];
-
-    rest_path(upgrade->new_data, "", dir);
-    return file_exists(dir);
+    return file_exists(DIRS_PATH("%s.rest", upgrade->new_data));
 }
 
 /* A server changes its control file when it starts. */
 bool reuse_is_fresh(const struct upgrade *upgrade)
 {
-    char path[PATH_SIZE];
     char kept[CONTROL_BYTES];
     char now[CONTROL_BYTES];
     struct err err;
 
-    rest_path(upgrade->new_data, NEW_CONTROL, path);
-    return file_read(path, kept, sizeof kept, NULL, &err) == STATUS_OK &&
+    return file_read(REST(upgrade->new_data, NEW_CONTROL), kept, sizeof kept, NULL, &err) ==
+               STATUS_OK &&
            run_controldata(upgrade->new_programs, upgrade->new_data, now, &err) == STATUS_OK &&
            text_equal(kept, now);
 }
 
 enum status reuse_remove(const struct upgrade *upgrade, struct err *err)
 {
-    char dir[PATH_SIZE];
-
-    rest_path(upgrade->new_data, "", dir);
-    return file_remove_tree(dir, err);
+    return file_remove_tree(DIRS_PATH("%s.rest", upgrade->new_data), err);
 }
 
 struct file {
@@ -292,14 +275,11 @@ static enum status sync_file(const char *path, struct err *err)
 
 enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
 {
-    char links[PATH_SIZE];
-    char names[PATH_SIZE];
-    char archive[PATH_SIZE];
+    const char *links = REST(upgrade->new_data, LINKS);
+    const char *names = REST(upgrade->new_data, NAMES);
+    const char *archive = REST(upgrade->new_data, ARCHIVE);
     enum status status;
 
-    rest_path(upgrade->new_data, LINKS, links);
-    rest_path(upgrade->new_data, NAMES, names);
-    rest_path(upgrade->new_data, ARCHIVE, archive);
     status = keep_controldata(upgrade->new_programs, upgrade->new_data, upgrade, NEW_CONTROL, err);
     status = status != STATUS_OK ? status : write_lists(upgrade, links, names, err);
     if (status == STATUS_OK) {
@@ -354,14 +334,13 @@ static enum status read_piece(
     return status;
 }
 
-static enum status fetch(
-    struct query *query, const char *name, const char *data, char path[PATH_SIZE], struct err *err)
+static enum status fetch(struct query *query, const char *name, const char *data, struct err *err)
 {
+    const char *path = REST(data, name);
     size_t length = 1;
     enum status status = STATUS_OK;
     FILE *file;
 
-    rest_path(data, name, path);
     file = fopen(path, "we");
     if (file == NULL) {
         return ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
@@ -379,23 +358,11 @@ static enum status fetch_controldata(
     struct query *query, const char *name, const char *data, struct controldata *control,
     struct err *err)
 {
-    char path[PATH_SIZE];
     char text[CONTROL_BYTES];
-    enum status status = fetch(query, name, data, path, err);
+    enum status status = fetch(query, name, data, err);
 
-    status = status == STATUS_OK ? file_read(path, text, sizeof text, NULL, err) : status;
-    return status == STATUS_OK ? controldata_parse(text, control, err) : status;
-}
-
-static enum status read_own_controldata(
-    const struct upgrade *upgrade, struct controldata *control, struct err *err)
-{
-    char text[CONTROL_BYTES];
-    const enum status status =
-        upgrade->old_programs[0] == '\0'
-            ? ERR(err, NOT_FOUND, "the programs of the old version are missing")
-            : run_controldata(upgrade->old_programs, upgrade->old_data, text, err);
-
+    status =
+        status == STATUS_OK ? file_read(REST(data, name), text, sizeof text, NULL, err) : status;
     return status == STATUS_OK ? controldata_parse(text, control, err) : status;
 }
 
@@ -414,7 +381,11 @@ static enum status compare(struct query *query, const struct upgrade *upgrade, s
 
     status = status != STATUS_OK ? status
                                  : fetch_controldata(query, NEW_CONTROL, new_data, &upgraded, err);
-    status = status != STATUS_OK ? status : read_own_controldata(upgrade, &own, err);
+    if (upgrade->old_programs[0] == '\0') {
+        return ERR(err, NOT_FOUND, "the programs of the old version are missing");
+    }
+    status = status != STATUS_OK ? status
+                                 : server_read_control(upgrade->old_programs, old_data, &own, err);
     if (status != STATUS_OK) {
         return status;
     }
@@ -485,51 +456,36 @@ static enum status make_links(
  * A second name and then file_remove() put this on the disk before the first link. */
 static enum status take_control_away(const char *data, struct err *err)
 {
-    char control[PATH_SIZE];
-    char away[PATH_SIZE];
+    const char *control = DIRS_PATH("%s/global/pg_control", data);
 
-    control_path(data, "", control);
-    control_path(data, ".old", away);
-    return link(control, away) == 0
+    return link(control, DIRS_PATH("%s/global/pg_control.old", data)) == 0
                ? file_remove(control, err)
                : ERR(err, IO, "could not link \"%s\": %s", control, strerror(errno));
 }
 
-static enum status bring_control_back(const char *data, struct err *err)
-{
-    char control[PATH_SIZE];
-    char away[PATH_SIZE];
-
-    control_path(data, "", control);
-    control_path(data, ".old", away);
-    return rename(away, control) == 0
-               ? STATUS_OK
-               : ERR(err, IO, "could not rename \"%s\": %s", away, strerror(errno));
-}
-
 static enum status make_dirs(const struct upgrade *upgrade, struct err *err)
 {
-    char link[PATH_SIZE];
     enum status status = dirs_make(upgrade->new_data, upgrade->old_data, err);
 
     if (status != STATUS_OK || upgrade->new_wal[0] == '\0') {
         return status;
     }
-    (void)snprintf(link, sizeof link, "%s/pg_wal", upgrade->new_data);
     status = dirs_make(upgrade->new_wal, upgrade->old_data, err);
-    return status != STATUS_OK ? status : file_replace_by_link(link, upgrade->new_wal, err);
+    return status != STATUS_OK
+               ? status
+               : file_replace_by_link(
+                     DIRS_PATH("%s/pg_wal", upgrade->new_data), upgrade->new_wal, err);
 }
 
 static enum status fill(struct query *query, const struct upgrade *upgrade, struct err *err)
 {
     const char *old_data = upgrade->old_data;
     const char *new_data = upgrade->new_data;
-    char archive[PATH_SIZE];
-    char links[PATH_SIZE];
+    const char *archive = REST(new_data, ARCHIVE);
     struct err ignored;
-    enum status status = fetch(query, ARCHIVE, new_data, archive, err);
+    enum status status = fetch(query, ARCHIVE, new_data, err);
 
-    status = status != STATUS_OK ? status : fetch(query, LINKS, new_data, links, err);
+    status = status != STATUS_OK ? status : fetch(query, LINKS, new_data, err);
     status = status != STATUS_OK ? status : make_dirs(upgrade, err);
     if (status == STATUS_OK) {
         status = run_tar(
@@ -543,8 +499,8 @@ static enum status fill(struct query *query, const struct upgrade *upgrade, stru
     }
     status = take_control_away(old_data, err);
     if (status == STATUS_OK) {
-        status = make_links(links, old_data, new_data, err);
-        if (status != STATUS_OK && bring_control_back(old_data, &ignored) != STATUS_OK) {
+        status = make_links(REST(new_data, LINKS), old_data, new_data, err);
+        if (status != STATUS_OK && upgrade_undo(upgrade, &ignored) != STATUS_OK) {
             err_add_context(err, "%s", ignored.text);
         }
     }
@@ -554,12 +510,11 @@ static enum status fill(struct query *query, const struct upgrade *upgrade, stru
 enum status reuse_take(
     const struct server_login *primary, const struct upgrade *upgrade, struct err *err)
 {
-    char dir[PATH_SIZE];
+    const char *dir = DIRS_PATH("%s.rest", upgrade->new_data);
     struct query *query = NULL;
     struct err ignored;
     enum status status;
 
-    rest_path(upgrade->new_data, "", dir);
     status = file_make_dirs(dir, 0700, err);
     status = status != STATUS_OK ? status : server_query(primary, NULL, &query, err);
     status = status != STATUS_OK ? status : compare(query, upgrade, err);

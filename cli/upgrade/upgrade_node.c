@@ -95,7 +95,7 @@ static int as_owner(const struct upgrade_node *node, task *run)
 
 static int as_owner_of_store(const struct upgrade_node *node, task *run)
 {
-    return exit_status(run_task(node, node->self.file.conf.raft.data_dir, false, run));
+    return exit_status(run_task(node, node->store, false, run));
 }
 
 /* Whoever owns the directory may replace the file. */
@@ -123,6 +123,7 @@ enum status upgrade_node_read(struct ctl *ctl, struct upgrade_node *node, struct
     if (this_node_load(old, &node->self, err) != STATUS_OK) {
         return err->status;
     }
+    node->store = node->self.file.conf.raft.data_dir;
     node->witness = node->self.file.conf.witness;
     if (!node->witness) {
         text_copy_cut(
@@ -201,7 +202,7 @@ int upgrade_node_find(
                    &err)) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    node->upgrade.store = node->self.file.conf.raft.data_dir;
+    node->upgrade.store = node->store;
     dirs_find(
         &node->self.file.conf.postgresql, find_setting(node, "postgresql.basebackup"),
         &node->upgrade);
@@ -512,12 +513,11 @@ int upgrade_node_run(struct upgrade_node *node, bool *can_reuse, bool *has_logs)
 
 static enum status work_compare(const struct upgrade_node *node, struct err *err)
 {
-    char script[UPGRADE_FILE_SIZE];
+    const char *script = DIRS_PATH("%s/../update_extensions.sql", node->upgrade.new_data);
 
     (void)printf("It has its files in ");
     dirs_print_new(&node->upgrade, stdout);
     (void)printf("\n");
-    (void)snprintf(script, sizeof script, "%s/../update_extensions.sql", node->upgrade.new_data);
     if (file_exists(script)) {
         (void)printf("Extensions keep their versions. This script updates them: %s\n", script);
     }
@@ -546,7 +546,7 @@ static enum status work_stop(const struct upgrade_node *node, struct err *err)
  */
 static int stop_daemon(const struct upgrade_node *node)
 {
-    const char *store = node->self.file.conf.raft.data_dir;
+    const char *store = node->store;
     struct err err;
     struct await await = await_begin(NULL, AWAIT_FOR_EVER, POLL_MS);
     const enum status status = place_stop(PRODUCT_NAME, &err);
@@ -571,7 +571,7 @@ int upgrade_node_start(const struct upgrade_node *node)
     struct err err;
     enum status status;
 
-    if (this_node_runs(node->self.file.conf.raft.data_dir)) {
+    if (this_node_runs(node->store)) {
         return CTL_OK;
     }
     status = place_start(&err);
@@ -588,7 +588,7 @@ int upgrade_node_start(const struct upgrade_node *node)
 
 static enum status work_swap(const struct upgrade_node *node, struct err *err)
 {
-    return swap(node->settings, &node->edited, node->self.file.conf.raft.data_dir, err);
+    return swap(node->settings, &node->edited, node->store, err);
 }
 
 /* A clone is going to fill the new data directory of a replica. */
@@ -606,19 +606,14 @@ static enum status work_stash(const struct upgrade_node *node, struct err *err)
 
 static enum status work_note_new(const struct upgrade_node *node, struct err *err)
 {
-    return swap_put_wal(node->self.file.conf.raft.data_dir, node->upgrade.new_wal, err) == STATUS_OK
-               ? swap_put_history(node->self.file.conf.raft.data_dir, NULL, err)
+    return swap_put_wal(node->store, node->upgrade.new_wal, err) == STATUS_OK
+               ? swap_put_history(node->store, NULL, err)
                : err->status;
 }
 
 static enum status work_history(const struct upgrade_node *node, struct err *err)
 {
-    return swap_put_history(node->self.file.conf.raft.data_dir, node->history, err);
-}
-
-static int keep_history(struct upgrade_node *node)
-{
-    return node->history == NULL ? CTL_OK : as_owner_of_store(node, work_history);
+    return node->history == NULL ? STATUS_OK : swap_put_history(node->store, node->history, err);
 }
 
 int upgrade_node_leave(struct upgrade_node *node, const struct node *config, bool reuses)
@@ -635,12 +630,7 @@ int upgrade_node_leave(struct upgrade_node *node, const struct node *config, boo
         as_owner_of_settings(node, work_swap) != CTL_OK) {
         return CTL_FAILED;
     }
-    return keep_history(node);
-}
-
-bool upgrade_node_has_left(const char *settings)
-{
-    return settings != NULL && swap_is_done(settings);
+    return as_owner_of_store(node, work_history);
 }
 
 int upgrade_node_reuse(struct ctl *ctl, const char *old_data)
@@ -678,7 +668,7 @@ int upgrade_node_reuse(struct ctl *ctl, const char *old_data)
 
 static enum status work_swap_back(const struct upgrade_node *node, struct err *err)
 {
-    return swap_back(node->settings, node->self.file.conf.raft.data_dir, err);
+    return swap_back(node->settings, node->store, err);
 }
 
 int upgrade_node_unleave(struct upgrade_node *node, bool is_replica)
@@ -724,9 +714,8 @@ static enum status work_old_data(const struct upgrade_node *node, struct err *er
 /* If the old data are gone, an earlier try has done it. */
 static enum status work_note_old(const struct upgrade_node *node, struct err *err)
 {
-    return node->upgrade.from == 0
-               ? STATUS_OK
-               : swap_put_wal(node->self.file.conf.raft.data_dir, node->upgrade.old_wal, err);
+    return node->upgrade.from == 0 ? STATUS_OK
+                                   : swap_put_wal(node->store, node->upgrade.old_wal, err);
 }
 
 static int leave_new_version(struct upgrade_node *node)
@@ -765,20 +754,18 @@ bool upgrade_node_is_whole(const struct upgrade_node *node)
 
 static enum status work_return(const struct upgrade_node *node, struct err *err)
 {
-    return swap_empty(node->self.file.conf.raft.data_dir, err) == STATUS_OK
-               ? swap_forget(node->settings, &node->edited, node->self.file.conf.raft.data_dir, err)
+    return swap_empty(node->store, err) == STATUS_OK
+               ? swap_forget(node->settings, &node->edited, node->store, err)
                : err->status;
 }
 
 int upgrade_node_return(struct upgrade_node *node, const struct node *config)
 {
     struct upgrade_settings settings;
-    char old[UPGRADE_PATH_SIZE];
 
-    (void)snprintf(old, sizeof old, "%s" SWAP_END, node->settings);
-    if (begin_settings(node, old, true, &settings) != CTL_OK ||
+    if (begin_settings(node, DIRS_PATH("%s" SWAP_END, node->settings), true, &settings) != CTL_OK ||
         check_size(upgrade_settings_return(&settings, config)) != CTL_OK ||
-        leave_new_version(node) != CTL_OK || keep_history(node) != CTL_OK) {
+        leave_new_version(node) != CTL_OK || as_owner_of_store(node, work_history) != CTL_OK) {
         return CTL_FAILED;
     }
     return as_owner_of_settings(node, work_return);
@@ -786,12 +773,12 @@ int upgrade_node_return(struct upgrade_node *node, const struct node *config)
 
 static enum status work_empty(const struct upgrade_node *node, struct err *err)
 {
-    return swap_empty(node->self.file.conf.raft.data_dir, err);
+    return swap_empty(node->store, err);
 }
 
 int upgrade_node_return_again(struct upgrade_node *node)
 {
-    return stop_daemon(node) == CTL_OK && keep_history(node) == CTL_OK
+    return stop_daemon(node) == CTL_OK && as_owner_of_store(node, work_history) == CTL_OK
                ? as_owner_of_settings(node, work_empty)
                : CTL_FAILED;
 }
@@ -804,7 +791,7 @@ static enum status work_forget_data(const struct upgrade_node *node, struct err 
 
 static enum status work_forget_settings(const struct upgrade_node *node, struct err *err)
 {
-    return swap_forget(node->settings, &node->edited, node->self.file.conf.raft.data_dir, err);
+    return swap_forget(node->settings, &node->edited, node->store, err);
 }
 
 static int clean_settings(struct upgrade_node *node)

@@ -16,6 +16,7 @@ struct upgrade_node {
     struct ctl *ctl;
     const char *settings;  /* The path of the file. */
     struct this_node self; /* Those before the upgrade. */
+    const char *store;     /* raft.data_dir */
     bool witness;          /* It has no data, so `upgrade` is not set. */
     struct upgrade upgrade;
     struct settings_file edited; /* The next settings. */
@@ -78,9 +79,6 @@ int upgrade_node_unleave(struct upgrade_node *node, bool is_replica);
 
 /* Starts the daemon, if it does not run. */
 int upgrade_node_start(const struct upgrade_node *node);
-
-/* True if the node has left, and nobody has said that it stays with the new version. */
-bool upgrade_node_has_left(const char *settings);
 
 /* The new version runs, or has run, with the new data. */
 bool upgrade_node_is_in_use(const struct upgrade_node *node);

@@ -28,15 +28,11 @@
 
 /* --- Programs --- */
 
-/* `argv` begins with a program in `dir`, which takes as long as the data need. */
-static enum status run(
-    const char *dir, const char *argv[], char output[OUTPUT_SIZE], struct err *err)
+/* The program takes as long as the data need. */
+static enum status run(const char *const argv[], char output[OUTPUT_SIZE], struct err *err)
 {
-    static char program[OPTION_SIZE];
     struct text text;
 
-    (void)snprintf(program, sizeof program, "%s/%s", dir, argv[0]);
-    argv[0] = program;
     text_init(&text, output, OUTPUT_SIZE);
     if (run_process(&(struct run){.argv = argv, .output = &text}, err) != 0) {
         (void)fputs(output, stderr);
@@ -59,7 +55,8 @@ static enum status check_programs(const struct upgrade *upgrade, struct err *err
             upgrade->new_programs, upgrade->to);
     }
     status =
-        run(upgrade->new_programs, (const char *[]){"postgres", "--version", NULL}, output, err);
+        run((const char *[]){DIRS_PATH("%s/postgres", upgrade->new_programs), "--version", NULL},
+            output, err);
     (void)snprintf(version, sizeof version, "(PostgreSQL) %u", upgrade->to);
     if (status == STATUS_OK && strstr(output, version) == NULL) {
         return ERR(
@@ -164,7 +161,6 @@ static enum status run_pg_upgrade(
     const char *last_option, struct err *err)
 {
     char output[OUTPUT_SIZE];
-    char options[5][OPTION_SIZE];
     char config[UPGRADE_FILE_SIZE];
     char server[4 * UPGRADE_FILE_SIZE];
     const bool has_password =
@@ -177,21 +173,16 @@ static enum status run_pg_upgrade(
         return ERR(err, IO, "out of memory");
     }
     dirs_config_file(upgrade, false, config);
-    (void)snprintf(options[0], OPTION_SIZE, "--old-bindir=%s", upgrade->old_programs);
-    (void)snprintf(options[1], OPTION_SIZE, "--new-bindir=%s", upgrade->new_programs);
-    (void)snprintf(options[2], OPTION_SIZE, "--old-datadir=%s", old_data);
-    (void)snprintf(options[3], OPTION_SIZE, "--new-datadir=%s", upgrade->new_data);
-    (void)snprintf(options[4], OPTION_SIZE, "--username=%s", facts->first_user);
     (void)snprintf(
         server, sizeof server,
         "--old-options=-c config_file='%s' -c data_directory='%s' -c hba_file='%s/pg_hba.conf'",
         config, upgrade->old_data, upgrade->new_data);
-    status =
-        run(upgrade->new_programs,
-            (const char *[]){
-                "pg_upgrade", options[0], options[1], options[2], options[3], options[4], server,
-                "--link", last_option, NULL},
-            output, err);
+    status = run(
+        (const char *[]){
+            DIRS_PATH("%s/pg_upgrade", upgrade->new_programs), "-b", upgrade->old_programs, "-B",
+            upgrade->new_programs, "-d", old_data, "-D", upgrade->new_data, "-U", facts->first_user,
+            server, "--link", last_option, NULL},
+        output, err);
     if (status != STATUS_OK && !text_equal(facts->first_user, upgrade->user)) {
         err_add_context(
             err,
@@ -216,7 +207,8 @@ static enum status run_initdb(
     const struct upgrade *upgrade = server->upgrade;
     char output[OUTPUT_SIZE];
     char options[ARRAY_SIZE(names) + 3][OPTION_SIZE];
-    const char *words[WORDS_MAX] = {"initdb", "--no-sync", "--auth=trust"};
+    const char *words[WORDS_MAX] = {
+        DIRS_PATH("%s/initdb", upgrade->new_programs), "--no-sync", "--auth=trust"};
     size_t count = 3;
     uint32_t at = 0;
     struct query *query = NULL;
@@ -243,7 +235,7 @@ static enum status run_initdb(
     for (uint32_t i = 0; i < at; i++) {
         words[count++] = options[i];
     }
-    return status != STATUS_OK ? status : run(upgrade->new_programs, words, output, err);
+    return status != STATUS_OK ? status : run(words, output, err);
 }
 
 /* The servers that pg_upgrade starts need these to make the schema. The others could only do harm
@@ -255,7 +247,6 @@ static enum status put_parameters(const struct server *server, struct err *err)
         " ('shared_preload_libraries', 'dynamic_library_path', 'max_locks_per_transaction',"
         " 'max_connections', 'max_prepared_transactions', 'max_worker_processes',"
         " 'track_commit_timestamp', 'dynamic_shared_memory_type')";
-    char path[UPGRADE_FILE_SIZE];
     char lines[OUTPUT_SIZE];
     char moved[OUTPUT_SIZE];
     struct query *query = NULL;
@@ -271,39 +262,37 @@ static enum status put_parameters(const struct server *server, struct err *err)
     dirs_moves(server->upgrade, false, &moves);
     text_init(&text, moved, sizeof moved);
     moves_apply(&moves, lines, &text);
-    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", server->upgrade->new_data);
-    return status != STATUS_OK ? status : file_replace(path, moved, text.length, 0600, err);
+    return status != STATUS_OK
+               ? status
+               : file_replace(
+                     DIRS_PATH("%s/postgresql.auto.conf", server->upgrade->new_data), moved,
+                     text.length, 0600, err);
 }
 
 /* It writes files into the directory in which it runs, and has its sockets there. */
 static enum status enter_parent(const struct upgrade *upgrade, struct err *err)
 {
-    char parent[UPGRADE_FILE_SIZE];
+    const char *parent = DIRS_PATH("%s/..", upgrade->new_data);
 
-    (void)snprintf(parent, sizeof parent, "%s/..", upgrade->new_data);
     return chdir(parent) == 0 ? STATUS_OK
                               : ERR(err, IO, "could not enter \"%s\": %s", parent, strerror(errno));
 }
 
 static enum status link_entry(const char *path, const char *name, void *context, struct err *err)
 {
-    char link[2 * UPGRADE_FILE_SIZE];
-
-    (void)snprintf(link, sizeof link, "%s/%s", (const char *)context, name);
-    return file_replace_by_link(link, path, err);
+    return file_replace_by_link(DIRS_PATH("%s/%s", (const char *)context, name), path, err);
 }
 
 /* Line 5 of postmaster.pid gets the whole path of the socket. */
 static enum status write_pid_file(const struct server *server, const char *shadow, struct err *err)
 {
-    char path[2 * UPGRADE_FILE_SIZE];
+    const char *path = DIRS_PATH("%s/postmaster.pid", shadow);
     char lines[4096];
     char changed[sizeof lines + UPGRADE_FILE_SIZE];
     const char *line;
     char *at = lines;
     struct text text;
 
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", shadow);
     if (file_read(path, lines, sizeof lines, NULL, err) != STATUS_OK) {
         return err->status;
     }
@@ -379,7 +368,6 @@ enum status upgrade_stop(const struct upgrade *upgrade, struct err *err)
 /* The server of this directory, if pg_upgrade has started it, which it does with the option -b. */
 static pid_t find_left_server(const char *data)
 {
-    char path[OPTION_SIZE];
     char text[4096];
     size_t length = 0;
     bool has_option = false;
@@ -388,8 +376,9 @@ static pid_t find_left_server(const char *data)
     struct postmaster postmaster;
     const pid_t pid = server_read_pid(data, &postmaster, &err) == STATUS_OK ? postmaster.pid : 0;
 
-    (void)snprintf(path, sizeof path, "/proc/%ld/cmdline", (long)pid);
-    if (pid <= 0 || file_read(path, text, sizeof text, &length, &err) != STATUS_OK) {
+    if (pid <= 0 ||
+        file_read(DIRS_PATH("/proc/%ld/cmdline", (long)pid), text, sizeof text, &length, &err) !=
+            STATUS_OK) {
         return 0; /* It was there before a power cut. */
     }
     for (const char *at = text; at < text + length; at += strlen(at) + 1) {
@@ -433,21 +422,24 @@ static enum status set_timeline(const struct upgrade *upgrade, uint32_t timeline
         "exec \"$0/postgres\" --single -D \"$1\" -c shared_preload_libraries= template1 </dev/null";
     char output[OUTPUT_SIZE];
     char segment[32];
-    char path[UPGRADE_FILE_SIZE];
     enum status status;
 
     (void)snprintf(segment, sizeof segment, "%08X0000000000000001", timeline);
-    (void)snprintf(path, sizeof path, "%s/pg_wal/%08X.history", upgrade->new_data, timeline);
-    status =
-        run(upgrade->new_programs,
-            (const char *[]){"pg_resetwal", "-l", segment, upgrade->new_data, NULL}, output, err);
-    status =
-        status != STATUS_OK ? status : file_replace(path, history, sizeof history - 1, 0600, err);
+    status = run(
+        (const char *[]){
+            DIRS_PATH("%s/pg_resetwal", upgrade->new_programs), "-l", segment, upgrade->new_data,
+            NULL},
+        output, err);
+    status = status != STATUS_OK
+                 ? status
+                 : file_replace(
+                       DIRS_PATH("%s/pg_wal/%08X.history", upgrade->new_data, timeline), history,
+                       sizeof history - 1, 0600, err);
     return status != STATUS_OK
                ? status
-               : run("/bin",
+               : run(
                      (const char *[]){
-                         "sh", "-c", start, upgrade->new_programs, upgrade->new_data, NULL},
+                         "/bin/sh", "-c", start, upgrade->new_programs, upgrade->new_data, NULL},
                      output, err);
 }
 
@@ -456,12 +448,10 @@ static enum status remove_configuration(const struct upgrade *upgrade, struct er
 {
     static const char *const names[] = {
         "postgresql.conf", "postgresql.auto.conf", "pg_hba.conf", "pg_ident.conf"};
-    char path[UPGRADE_FILE_SIZE];
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < ARRAY_SIZE(names) && status == STATUS_OK; i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", upgrade->new_data, names[i]);
-        status = file_remove(path, err);
+        status = file_remove(DIRS_PATH("%s/%s", upgrade->new_data, names[i]), err);
     }
     return status;
 }
@@ -482,43 +472,27 @@ enum status upgrade_run(
 
 /* --- The way back --- */
 
-static void away_path(const struct upgrade *upgrade, char path[OPTION_SIZE])
-{
-    (void)snprintf(path, OPTION_SIZE, "%s/global/pg_control.old", upgrade->old_data);
-}
-
 bool upgrade_has_run(const struct upgrade *upgrade)
 {
-    char away[OPTION_SIZE];
-
-    away_path(upgrade, away);
-    return file_exists(away);
+    return file_exists(DIRS_PATH("%s/global/pg_control.old", upgrade->old_data));
 }
 
 bool upgrade_is_whole(const struct upgrade *upgrade)
 {
-    char path[OPTION_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/global/pg_control", upgrade->old_data);
-    return file_exists(path);
+    return file_exists(DIRS_PATH("%s/global/pg_control", upgrade->old_data));
 }
 
 /* If a node goes on too early, it meets the old cluster, and gets a copy of the old version. */
 bool upgrade_is_in_use(const struct upgrade *upgrade)
 {
-    char path[OPTION_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/pgbaton.record", upgrade->new_data);
-    return server_read_version(upgrade->new_data) == upgrade->to && file_exists(path);
+    return server_read_version(upgrade->new_data) == upgrade->to &&
+           file_exists(DIRS_PATH("%s/pgbaton.record", upgrade->new_data));
 }
 
 /* pg_upgrade renames the control file before it links the others. */
 enum status upgrade_undo(const struct upgrade *upgrade, struct err *err)
 {
-    char away[OPTION_SIZE];
-    char path[OPTION_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/global/pg_control", upgrade->old_data);
-    away_path(upgrade, away);
-    return file_rename(away, path, err);
+    return file_rename(
+        DIRS_PATH("%s/global/pg_control.old", upgrade->old_data),
+        DIRS_PATH("%s/global/pg_control", upgrade->old_data), err);
 }
