@@ -415,6 +415,18 @@ static void look_at_repository(struct look *look, const struct conf *conf)
     }
 }
 
+/* With the cluster's TLS, only a server that was verified gets a password. */
+static void take_logins_in_effect(struct conf_file *file, const struct node *config)
+{
+    struct this_node node = {.file = *file};
+
+    this_node_apply(&node, config);
+    file->tree = node.file.tree;
+    file->conf.postgresql.superuser = node.postgresql.superuser;
+    file->conf.postgresql.replication = node.postgresql.replication;
+    file->conf.postgresql.rewind_user = node.postgresql.rewind_user;
+}
+
 static void look_at_all(struct look *look, const char *name)
 {
     const char *path = look->ctl->settings.path;
@@ -449,6 +461,7 @@ static void look_at_all(struct look *look, const char *name)
 
         look_at_own_name(look, &file.conf);
         look_at_repository(look, &file.conf);
+        take_logins_in_effect(&file, look->config);
         for (uint32_t i = 0; i < look->member_count && view != NULL; i++) {
             ask_server(&look->check, &file.conf, view, &look->members[i]);
         }
