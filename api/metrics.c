@@ -424,6 +424,36 @@ static struct value restorable_since(const struct show *show)
     return of_time(show_backups(show)->oldest_wall_ms);
 }
 
+static struct value windows(const struct show *show)
+{
+    const struct pg_windows *all = &show_backups(show)->windows;
+
+    return (struct value){.absent = !all->are_known, .whole = all->count};
+}
+
+static struct pg_window newest_window(const struct show *show)
+{
+    const struct pg_windows *all = &show_backups(show)->windows;
+
+    return all->count == 0 || all->count > PG_WINDOWS_MAX ? (struct pg_window){0}
+                                                          : all->items[all->count - 1];
+}
+
+static struct value window_start(const struct show *show)
+{
+    return of_time(newest_window(show).from_wall_ms);
+}
+
+static struct value window_end(const struct show *show)
+{
+    return of_time(newest_window(show).to_wall_ms);
+}
+
+static struct value verified(const struct show *show)
+{
+    return of_time(show_backups(show)->verified_wall_ms);
+}
+
 static struct value unarchived(const struct show *show)
 {
     return of(show->view->forecast.unarchived_bytes);
@@ -531,6 +561,13 @@ static const struct metric own[] = {
     GAUGE(
         backup_restorable_since_timestamp_seconds,
         "The time back to which the backups of auto_backup reach.", restorable_since),
+    GAUGE(
+        backup_windows, "The spans of time that a restore reaches. Gaps lie between them.",
+        windows),
+    GAUGE(backup_window_start_timestamp_seconds, "When the newest such span begins.", window_start),
+    GAUGE(
+        backup_window_end_timestamp_seconds, "When the newest such span ends so far.", window_end),
+    GAUGE(backup_verified_timestamp_seconds, "When the repository was last verified.", verified),
     GAUGE(nodes_may_fail, "This many more voters may fail, and a majority is left.", may_fail),
     GAUGE(losses_certain, "Losses of commits that nobody has acknowledged.", certain),
     GAUGE(losses_possible, "Possible losses that nobody has acknowledged.", possible),

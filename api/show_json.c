@@ -612,6 +612,24 @@ static json_t *make_verdict(const struct ha_verdict *verdict)
     return item;
 }
 
+static json_t *make_windows(const struct pg_windows *windows)
+{
+    json_t *list = new_array();
+    char time[WHEN_SIZE];
+
+    for (uint32_t i = 0; i < windows->count && i < PG_WINDOWS_MAX; i++) {
+        json_t *item = new_object();
+
+        when_print(windows->items[i].from_wall_ms, 'T', time);
+        put_text(item, "from", time);
+        when_print(windows->items[i].to_wall_ms, 'T', time);
+        put_text(item, "to", time);
+        put_flag(item, "open", windows->is_open && i + 1 == windows->count);
+        append(list, item);
+    }
+    return list;
+}
+
 static void put_backup(json_t *root, const struct show *show)
 {
     const struct pg_backups *backups = show_backups(show);
@@ -627,6 +645,14 @@ static void put_backup(json_t *root, const struct show *show)
         put_text(item, "last", time);
         when_print(backups->oldest_wall_ms, 'T', time);
         put_text(item, "restorable_since", time);
+    }
+    if (backups->windows.are_known) {
+        put(item, "windows", make_windows(&backups->windows));
+        put_flag(item, "damaged", backups->is_damaged);
+    }
+    if (backups->verified_wall_ms != 0) {
+        when_print(backups->verified_wall_ms / 1000 * 1000, 'T', time);
+        put_text(item, "verified", time);
     }
     put_flag(item, "running", backups->is_running);
     put(root, "backup", item);

@@ -143,7 +143,7 @@ static const struct help {
      "Run this on a node. `enable` checks that the node can write to the repository of pgBackRest: "
      "DIR, or else the one in pgbackrest.conf. When it has run on each node, the primary archives "
      "its WAL and makes a backup every day. `list` shows the backups. `now` makes one, on the "
-     "node of the primary.",
+     "node of the primary. There `verify` reads the whole repository, and fails if a file is damaged or lost.",
      {"backup enable /srv/backup --restart", "backup list", "backup now"},
      "--restart restarts PostgreSQL on each member, which ends its sessions. While the repository "
      "cannot be reached, WAL piles up on the disk of the primary."},

@@ -32,7 +32,7 @@ static const struct command_row {
     {"failover",        cmd_failover,        "promote a replica when the primary is lost"        },
     {"restart",         cmd_restart,         "restart PostgreSQL on members"                     },
     {"restart-daemon",  cmd_restart_daemon,  "replace the daemon here, while PostgreSQL runs on" },
-    {"backup",          cmd_backup,          "turn backups on, list them, or make one now"       },
+    {"backup",          cmd_backup,          "turn backups on, list or verify them, or make one" },
     {"pgbackrest",      cmd_pgbackrest,      "run pgBackRest with the stanza of the cluster"     },
     {"upgrade",         cmd_upgrade,         "upgrade PostgreSQL to a new major version"         },
     {"restore",         cmd_restore,         "go back to a point in time, or make a copy of it"  },

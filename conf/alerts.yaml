@@ -100,6 +100,13 @@ groups:
         annotations:
           summary: "{{ $labels.scope }}: {{ $labels.member }} has the finding {{ $labels.code }}. `pgbatonctl list` says what helps."
 
+      - alert: RestoresHaveANewGap
+        expr: max by (scope) (pgbaton_backup_windows) > clamp_min(max by (scope) (pgbaton_backup_windows offset 1h), 1)
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.scope }}: some times cannot be restored. `pgbatonctl list` shows which."
+
       - alert: DiskOrCertificateRunsOut
         expr: >-
           max by (scope, member, code) (pgbaton_finding{code=~"disk_low|certificate_expires|certificate_expired"}

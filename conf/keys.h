@@ -649,6 +649,9 @@
     X("auto_backup.require_mark", "", BOOL, backup.require_mark, "", "false", NULL, RELOAD,        \
       "The directory counts only if it has the folder pgbaton/STANZA, so that a mount point "      \
       "without its volume gets no backups. `setup` and `backup enable` make it, and set this.")    \
+    X("auto_backup.verify", "", BOOL, backup.verify, "", "false", NULL, RELOAD,                    \
+      "After each full backup the primary reads the whole repository, before anything expires. "   \
+      "An object store may bill that. `setup` sets this.")                                         \
     X("auto_backup.upgraded_from", "", TEXT, backup.upgraded_from, "", NULL,                       \
       "7301234567890123456", RELOAD,                                                               \
       "The cluster may take over a stanza whose database has this system identifier. "             \

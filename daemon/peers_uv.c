@@ -102,6 +102,9 @@ static void tell_identity(struct daemon *daemon)
     const struct raft *raft = engine_raft(daemon->engine);
     const uint64_t cluster_id = raft_cluster_id(raft);
 
+    if (daemon->local != NULL) {
+        local_set_cluster(daemon->local, (uint32_t)(cluster_id >> 32)); /* `recover` keeps it. */
+    }
     if (cluster_id != daemon->mesh_cluster) {
         daemon->mesh_cluster = cluster_id;
         mesh_set_identity(daemon->mesh, cluster_id, raft_incarnation(raft));

@@ -378,8 +378,7 @@ ROW(BACKUP_READ_ONLY, BACKUP, WARNING, 0,
 ROW(BACKUP_REPOSITORY_HANGS, BACKUP, WARNING, 0,
     "the repository of the backups does not answer", "see whether its server runs")
 ROW(BACKUP_REPOSITORY_FAILS, BACKUP, WARNING, 0,
-    "pgBackRest cannot read the repository of the backups" PRIVATE("{error}"),
-    "the daemon's log says why")
+    "pgBackRest cannot read the repository of the backups: {reason}" PRIVATE("{error}"), "")
 ROW(BACKUP_REPOSITORY_DIFFERS, BACKUP, WARNING, 0,
     "its repository lacks the last backup of {primary}, so a failover would split the archive",
     "give it the same volume and the same pgbackrest.conf")
@@ -390,8 +389,28 @@ ROW(BACKUP_NEEDS_ARCHIVE_MODE, BACKUP, WARNING, 0,
     "backups need archive_mode, which is off here",
     "run " CTL("restart --pending") ", and remove any archive_mode = off of yours before")
 ROW(BACKUP_FAILS, BACKUP, WARNING, 0,
-    "pgBackRest's {command} has failed, and is tried again" PRIVATE("{error}"),
-    "the daemon's log says why")
+    "pgBackRest's {command} has failed, and is tried again: {reason}" PRIVATE("{error}"), "")
+ROW(BACKUP_DAMAGED, BACKUP, WARNING, 0,
+    "the {kind} {name} in the repository is damaged or missing, so restores that need it fail",
+    "find the cause; if no new backup comes by itself, run " CTL("backup now --full"))
+ROW(BACKUP_WINDOW_ENDED, BACKUP, WARNING, 0,
+    "the archive has a gap after the last backup, so no restore reaches the present",
+    "if no new backup comes by itself, run " CTL("backup now"))
+ROW(BACKUP_PAGES_DAMAGED, BACKUP, WARNING, 0,
+    "the last backup has found a damaged page in {file} on {node}",
+    "switch over to another node, run " CTL("backup now --full") " there, and if that finds no "
+    "damage, reinit the damaged node")
+ROW(BACKUP_TIMELINE_FOREIGN, BACKUP, WARNING, 0,
+    "another server has archived timeline {timeline}, and the archive refuses ours with that number",
+    "stop that copy, or restart it with archive_mode = off; then move {files} out of "
+    "archive/{stanza}/{folder} in the repository")
+ROW(BACKUP_STANZA_SHARED, BACKUP, WARNING, 0,
+    "another cluster with a copy of this database has made the backup {label} in the stanza {stanza}",
+    "if both clusters run, give the copy its own auto_backup.stanza, and remove the copy's backups "
+    "with pgBackRest's `expire --set`")
+ROW(BACKUP_ROOM_SHORT, BACKUP, WARNING, 0,
+    "the volume of the backups has only {free} of {size} free, and once it is full WAL fills this "
+    "node's disk", "enlarge it, or lower auto_backup.keep")
 ROW(BACKUP_OVERDUE, BACKUP, WARNING, 0,
     "a backup is overdue, because the last one is of {time}",
     "if the cluster is paused, resume it; otherwise the daemon's log says what pgBackRest does")

@@ -216,6 +216,7 @@ struct pg_backups {
     uint64_t last_wall_ms;
     uint64_t verified_wall_ms;
     struct pg_windows windows;
+    bool is_damaged; /* Files are damaged or lost, even if a newer backup does without them. */
     bool is_running;
 };
 

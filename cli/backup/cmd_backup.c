@@ -3,6 +3,7 @@
 
 #include "base/name.h"
 #include "cli/backup/job.h"
+#include "cli/backup/promise_sys.h"
 #include "cli/cmd.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/member.h"
@@ -22,12 +23,8 @@ static int list(const struct backup_job *job)
     return repository_run_shown(&job->repository, line, NULL) ? CTL_OK : CTL_FAILED;
 }
 
-/* Nothing expires by this one, because people make it when they are about to take a risk. */
-static int back_up(struct backup_job *job, bool is_full)
+static int check_primary(struct backup_job *job)
 {
-    const struct conf_backup *backup = &job->repository.backup;
-    char line[2 * BACKUP_COMMAND_SIZE];
-    struct text text;
     struct err err;
 
     if (backup_ask_server(job, &err) != STATUS_OK ||
@@ -47,6 +44,17 @@ static int back_up(struct backup_job *job, bool is_full)
             "%s is not the primary; run this on the node of \"%s\"", job->node.file.conf.name,
             member_field(member_find_leader(cluster), "name"));
     }
+    return CTL_OK;
+}
+
+/* Nothing expires by this one, because people make it when they are about to take a risk. */
+static int back_up(struct backup_job *job, bool is_full)
+{
+    const struct conf_backup *backup = &job->repository.backup;
+    char line[2 * BACKUP_COMMAND_SIZE];
+    struct text text;
+    struct err err;
+
     text_init(&text, line, sizeof line);
     text_add(&text, "PGHOST=");
     backup_add_quoted(&text, job->host);
@@ -54,6 +62,10 @@ static int back_up(struct backup_job *job, bool is_full)
     backup_add_command(&text, backup, job->node.postgresql.data_dir);
     backup_add_login(&text, &job->login);
     text_add(&text, BACKUP_QUIET " --no-expire-auto");
+    if (promise_add_maker(job->ctl, &job->repository, job->node.file.conf.name, &text, &err) !=
+        STATUS_OK) {
+        return ctl_fail(&err);
+    }
     backup_add_backup(&text, backup, is_full);
     if (!repository_run_shown(&job->repository, line, job->node.postgresql.superuser.password)) {
         return ctl_error("pgBackRest has made no backup");
@@ -64,7 +76,7 @@ static int back_up(struct backup_job *job, bool is_full)
 
 int cmd_backup(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "backup [OPTION]... enable [DIR] | list | now";
+    static const char usage[] = "backup [OPTION]... enable [DIR] | list | now | verify";
     static struct backup_job job; /* It is large. */
     const char *stanza = NULL;
     const char *directory = NULL;
@@ -85,6 +97,7 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
         text_equal(verb, "enable") && call.count <= 2 && directory == NULL && !is_full;
     const bool is_plain = call.count == 1 && stanza == NULL && directory == NULL && !job.restarts;
     const bool lists = is_plain && text_equal(verb, "list") && !is_full;
+    const bool verifies = is_plain && text_equal(verb, "verify") && !is_full;
     struct err err;
     int status;
 
@@ -94,7 +107,7 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
         return welcome_check_names(&job.repository.backup, &err) == STATUS_OK ? list(&job)
                                                                               : ctl_fail(&err);
     }
-    if (!enables && !lists && !(is_plain && text_equal(verb, "now"))) {
+    if (!enables && !lists && !verifies && !(is_plain && text_equal(verb, "now"))) {
         return ctl_call_usage(&call, usage);
     }
     job.ctl = ctl;
@@ -109,8 +122,13 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
         status = backup_enable(&job, call.words[1], stanza);
     } else if (job.node.dynamic.backup.stanza == NULL) {
         status = ctl_error("backups are off; `" CTL_NAME " backup enable DIR` turns them on");
+    } else if (lists) {
+        status = list(&job) == CTL_OK ? promise_show(ctl) : CTL_FAILED;
+    } else if (check_primary(&job) != CTL_OK) {
+        status = CTL_FAILED;
     } else {
-        status = lists ? list(&job) : back_up(&job, is_full);
+        status = verifies ? promise_verify(ctl, &job.repository, job.node.postgresql.data_dir)
+                          : back_up(&job, is_full);
     }
     query_close(job.answer);
     conf_unload(&job.node.file);

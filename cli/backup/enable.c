@@ -10,6 +10,7 @@
 #include "base/name.h"
 #include "cli/act/restart.h"
 #include "cli/backup/job.h"
+#include "cli/backup/promise_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/operation_sys.h"
@@ -108,7 +109,9 @@ static enum status check_stanza(const struct backup_job *job, bool *is_new, stru
             "--stanza",
             backup->stanza);
     }
-    return STATUS_OK;
+    return *is_new || is_same_place(&job->node.dynamic.backup, backup)
+               ? STATUS_OK
+               : promise_check_owner(job->ctl, &job->repository, err);
 }
 
 /* Adds the members with a PostgreSQL whose marks this node does not find. */

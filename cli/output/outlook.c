@@ -34,14 +34,42 @@ bool outlook_is_usual(const struct node *cluster)
             !member_flag(tree_child(cluster, "verdict"), "successor_is_flawed"));
 }
 
+void outlook_add_windows(const struct node *backup, const char *indent, struct text *out)
+{
+    const struct node *windows = backup == NULL ? NULL : tree_child(backup, "windows");
+
+    if (windows == NULL) {
+        return;
+    }
+    for (const struct node *at = windows->first; at != NULL; at = at->next) {
+        text_addf(
+            out, "%s%s from ", indent,
+            at == windows->first ? "Restores work" : "After a gap they work");
+        visible_add(out, member_field(at, "from"));
+        text_add(out, member_flag(at, "open") ? " to the end of the archive, seen at " : " to ");
+        visible_add(out, member_field(at, "to"));
+        text_add(out, ".\n");
+    }
+    text_addf(
+        out, "%s%sThe repository was %s", indent, windows->count == 0 ? "No restore works. " : "",
+        member_field(backup, "verified")[0] == '\0' ? "never verified" : "verified at ");
+    visible_add(out, member_field(backup, "verified"));
+    text_add(out, member_flag(backup, "damaged") ? ", and has damaged or lost files.\n" : ".\n");
+}
+
 static void add_backup(const struct node *backup, struct text *out)
 {
     if (member_field(backup, "last")[0] != '\0') {
+        const struct node *windows = tree_child(backup, "windows");
+        const char *since = windows == NULL ? member_field(backup, "restorable_since")
+                                            : member_field(windows->first, "from");
+
         text_add(out, " The last backup is of ");
         visible_add(out, member_field(backup, "last"));
-        text_add(out, ", and a restore can go back to ");
-        visible_add(out, member_field(backup, "restorable_since"));
+        text_add(out, since[0] == '\0' ? "" : ", and a restore can go back to ");
+        visible_add(out, since);
         text_add(out, ".\n");
+        outlook_add_windows(backup, " ", out);
     }
     if (member_flag(backup, "running")) {
         text_add(out, " A backup is being made.\n");

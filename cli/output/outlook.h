@@ -30,4 +30,7 @@ void outlook_add_losses(const struct node *losses, const char *indent, struct te
 /* Adds a line that says what a failover to this member would lose, if that is known. */
 void outlook_add_failover(const struct node *cluster, const char *name, struct text *out);
 
+/* Adds lines that say from when to when a restore works, if `backup` of GET /cluster tells. */
+void outlook_add_windows(const struct node *backup, const char *indent, struct text *out);
+
 #endif

@@ -153,6 +153,19 @@
     X(LATER, UINT, "backups.oldest", backups.oldest_wall_ms)                              \
     X(LATER, UINT, "backups.last", backups.last_wall_ms)                                  \
     X(LATER, BOOL, "backups.running", backups.is_running)                                 \
+    X(LATER, UINT, "backups.verified", backups.verified_wall_ms)                          \
+    X(LATER, BOOL, "backups.damaged", backups.is_damaged)                                 \
+    X(LATER, BOOL, "backups.known", backups.windows.are_known)                            \
+    X(LATER, BOOL, "backups.open", backups.windows.is_open)                               \
+    X(LATER, UINT, "backups.windows", backups.windows.count)                              \
+    X(LATER, UINT, "backups.from.0", backups.windows.items[0].from_wall_ms)               \
+    X(LATER, UINT, "backups.to.0", backups.windows.items[0].to_wall_ms)                   \
+    X(LATER, UINT, "backups.from.1", backups.windows.items[1].from_wall_ms)               \
+    X(LATER, UINT, "backups.to.1", backups.windows.items[1].to_wall_ms)                   \
+    X(LATER, UINT, "backups.from.2", backups.windows.items[2].from_wall_ms)               \
+    X(LATER, UINT, "backups.to.2", backups.windows.items[2].to_wall_ms)                   \
+    X(LATER, UINT, "backups.from.3", backups.windows.items[3].from_wall_ms)               \
+    X(LATER, UINT, "backups.to.3", backups.windows.items[3].to_wall_ms)                   \
     X(LATER, BOOL, "slots.has_failover", has_failover_slots)                              \
     X(AT_ONCE, UINT, "slots.failover", failover_slots)                                    \
     X(LATER, UINT, "confirmed.0", confirmed[0])                                           \

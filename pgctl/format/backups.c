@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bytes.h"
 #include "conf/backup.h"
 #include "pgctl/format/controldata.h"
 #include "pgctl/format/history.h"
@@ -11,6 +12,14 @@
 #define CLOCKS_MS      UINT64_C(600000) /* The clocks of two nodes may differ by this much. */
 #define GRACE_PER_STEP 4
 #define FOLDER_DIGITS  16
+
+uint32_t backups_place(const struct conf_backup *conf)
+{
+    const char *stanza = conf->stanza == NULL ? "" : conf->stanza;
+    const char *directory = conf->directory == NULL ? "" : conf->directory;
+
+    return crc32c(crc32c(0, stanza, strlen(stanza)), directory, strlen(directory));
+}
 
 enum backups_owner backups_owner(
     const struct backups *backups, const struct conf_backup *conf, uint64_t system_id)

@@ -67,6 +67,9 @@ struct backups {
     } detail;
 };
 
+/* A hash of the stanza and the directory. */
+uint32_t backups_place(const struct conf_backup *conf);
+
 enum backups_owner {
     BACKUPS_NOBODYS, /* There is no such stanza. */
     BACKUPS_OURS,

@@ -18,6 +18,10 @@
 #define BACKUPS_VERIFIED   "pgbaton-verified"
 #define BACKUPS_DAMAGE     "pgbaton-damage"
 
+/* In this file of the primary `backup verify` leaves its note for the daemon. No clone, rewind or
+ * backup copies that folder. */
+#define BACKUPS_VERIFIED_FILE "pg_stat_tmp/pgbaton.verified"
+
 #define BACKUPS_LABEL_SIZE   40
 #define BACKUPS_HEX          "0123456789ABCDEF"
 #define BACKUPS_NAME_LETTERS BACKUPS_HEX "I-_"

@@ -105,6 +105,9 @@ void local_set_address(struct local *local, uint64_t epoch);
  * follows a primary or becomes one. */
 void local_set_left_behind(struct local *local, bool is_left_behind);
 
+/* The number by which backups name this cluster as their maker. */
+void local_set_cluster(struct local *local, uint32_t cluster);
+
 /* The reports of transactions that only this node had, the newest first. */
 const struct pg_lost_wal *local_lost(const struct local *local, uint32_t *count);
 

@@ -143,8 +143,8 @@ static void test_the_private_part_of_a_row_is_only_in_the_detail(void **state)
     struct finding one;
 
     (void)state;
-    finding_make(&one, FINDING_BACKUP_FAILS, "backup", "secret");
-    assert_string_equal(one.text, "pgBackRest's backup has failed, and is tried again");
+    finding_make(&one, FINDING_BACKUP_FAILS, "backup", "no room", "secret");
+    assert_string_equal(one.text, "pgBackRest's backup has failed, and is tried again: no room");
     assert_string_equal(one.detail, "secret");
     assert_null(strstr(finding_sentence(&one, sentence, sizeof sentence), "secret"));
 }

@@ -29,6 +29,7 @@ ELSEWHERE = {
     r"sudo pgbatonctl adopt": "from_patroni.py",
     r"pgbatonctl failover": "pgbackrest.py",
     r"sudo pgbatonctl backup (enable|now)": "recipes.py",
+    r"sudo pgbatonctl backup verify": "test_damage.py",
     r"sudo (sed|curl .*https:)|sudo pgbatonctl .*hostssl": "recipes.py",
     r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
     r"sudo pgbatonctl restart-daemon": "install.py",
@@ -146,7 +147,7 @@ def test_the_call_gets_the_answer_of_the_reference(cluster, call):
 def test_a_node_has_the_metrics_of_the_reference(cluster):
     def metrics():
         said = succeed(replica, "curl -sf http://localhost:8008/metrics")
-        return "_backup_" in said and set(re.findall(r"^# TYPE (\w+) (\w+)$", said, re.MULTILINE))
+        return "_backup_verified_" in said and set(re.findall(r"^# TYPE (\w+) (\w+)$", said, re.MULTILINE))
 
     replica = cluster.whole()[1]
     assert wait_for(metrics, "metrics of the backups") == {

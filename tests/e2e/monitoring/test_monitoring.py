@@ -63,6 +63,9 @@ CASES = [
     ({"finding disk_low note accepted": 1, "finding wraparound_near note accepted": 1}, 26, []),
     ({"finding clock_not_kept": 1}, 30, []),
     ({"finding backup_overdue warning": 1}, 16, ["BackupNeedsAttention"]),
+    ({"pgbaton_backup_windows": 2}, 66, ["RestoresHaveANewGap"]),
+    ({"pgbaton_backup_windows": 2}, 80, []),
+    ({"pgbaton_backup_windows": 1}, 66, []),
     ({"finding archive_overdue warning": 1}, 16, ["BackupNeedsAttention"]),
     ({"finding backup_overdue": 1}, 16, []),  # It is accepted, and so a note.
     ({"n1 pgbaton_suspensions_resumed": 1}, 12, ["PrimaryWasSuspended n1"]),

@@ -1,0 +1,215 @@
+#include "cli/backup/promise_sys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock_sys.h"
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "base/number.h"
+#include "base/when.h"
+#include "cli/kit/await.h"
+#include "cli/kit/repository/archive_sys.h"
+#include "cli/kit/run_sys.h"
+#include "cli/member.h"
+#include "cli/output/outlook.h"
+#include "conf/backup.h"
+#include "pgctl/format/backups_program.h"
+#include "pgctl/format/backups_verify.h"
+
+#define POLL_MS 500
+
+static enum status read_cluster(struct ctl *ctl, uint32_t *cluster, struct err *err)
+{
+    struct node *state = NULL;
+
+    if (ctl_get(ctl, "/state", &state, NULL, err) != STATUS_OK) {
+        return err->status;
+    }
+    *cluster =
+        (uint32_t)(strtoull(member_field(tree_child(state, "raft"), "cluster_id"), NULL, 16) >> 32);
+    return STATUS_OK;
+}
+
+static enum status can_annotate(const struct repository *repository, bool *can, struct err *err)
+{
+    char *version = NULL;
+    const enum status status =
+        repository_capture(repository, BACKUP_PROGRAM " version", RUN_SHORT_MS, &version, err);
+
+    *can = status == STATUS_OK && backups_read_program(version).annotates;
+    free(version);
+    return status;
+}
+
+enum status promise_check_owner(
+    struct ctl *ctl, const struct repository *repository, struct err *err)
+{
+    struct backups found;
+    uint32_t cluster = 0;
+    bool is_others;
+
+    if (read_cluster(ctl, &cluster, err) != STATUS_OK ||
+        repository_read(repository, &found, err) != STATUS_OK) {
+        return err->status;
+    }
+    is_others = backups_belong_to_other(&found, cluster);
+    backups_free(&found);
+    return is_others
+               ? ERR(err, REFUSED,
+                     "another cluster with a copy of this database has made the backups in the "
+                     "stanza %s; give this one its own with `" CTL_NAME
+                     " backup enable --stanza NAME`",
+                     repository->backup.stanza)
+               : STATUS_OK;
+}
+
+enum status promise_add_maker(
+    struct ctl *ctl, const struct repository *repository, const char *node, struct text *out,
+    struct err *err)
+{
+    uint32_t cluster = 0;
+    bool can = false;
+
+    if (read_cluster(ctl, &cluster, err) != STATUS_OK ||
+        can_annotate(repository, &can, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (can) {
+        backups_add_maker(out, cluster, node);
+    }
+    return STATUS_OK;
+}
+
+static void print_windows(const struct node *cluster)
+{
+    char lines[1024];
+    struct text text;
+
+    text_init(&text, lines, sizeof lines);
+    outlook_add_windows(tree_child(cluster, "backup"), "", &text);
+    (void)fputs(lines, stdout);
+}
+
+int promise_show(struct ctl *ctl)
+{
+    struct node *cluster = NULL;
+    struct err err;
+
+    if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+        (void)printf("No daemon tells whether the archive has gaps: %s\n", err.text);
+        return CTL_OK;
+    }
+    print_windows(cluster);
+    return CTL_OK;
+}
+
+/* Puts the result into `found`. */
+static enum status read_all(
+    const struct repository *repository, struct backups *found, struct err *err)
+{
+    struct backups_verify verify = {
+        .note.wall_ms = u64_max(clock_wall_ms(), found->verified.wall_ms + 1000)};
+    char line[BACKUP_COMMAND_SIZE];
+    struct text text;
+    char *output = NULL;
+    const char *why;
+
+    if (backups_newest(found) == NULL) {
+        return ERR(
+            err, NOT_FOUND, "the stanza has no backup yet; `" CTL_NAME " backup now` makes one");
+    }
+    (void)printf("pgBackRest reads each file of the stanza %s.\n", repository->backup.stanza);
+    text_init(&text, line, sizeof line);
+    backups_add_verify(&text, &repository->backup);
+    if (repository_capture(repository, line, 0, &output, err) != STATUS_OK) {
+        return err->status;
+    }
+    backups_verify_read(&verify, found, output, strlen(output));
+    free(output);
+    why = backups_verify_end(&verify);
+    found->verified = verify.note;
+    return why == NULL ? STATUS_OK
+                       : ERR(err, INVALID, "%s; `" BACKUP_PROGRAM " verify` shows its words", why);
+}
+
+/* The daemon stores the result, because it knows when pgBackRest's lock is free. */
+static enum status hand_over(
+    uint32_t place, const char *data_dir, const struct backups_note *note, struct err *err)
+{
+    char path[2048];
+    char value[sizeof note->words + 32];
+
+    text_print(path, sizeof path, "%s/" BACKUPS_VERIFIED_FILE, data_dir);
+    text_print(
+        value, sizeof value, "%08x %llu%s", (unsigned)place, (unsigned long long)note->wall_ms,
+        note->words);
+    return file_replace(path, value, strlen(value), 0600, err);
+}
+
+static bool has_taken(const struct node *backup, uint64_t wall_ms)
+{
+    struct when when;
+    uint64_t shown_wall_ms = 0;
+
+    return when_parse(member_field(backup, "verified"), &when) &&
+           when_to_wall_ms(&when, &shown_wall_ms) && shown_wall_ms >= wall_ms / 1000 * 1000;
+}
+
+static int conclude(struct ctl *ctl, const struct backups_note *note)
+{
+    struct await await = await_begin(ctl, RUN_SHORT_MS, POLL_MS);
+    struct node *cluster = NULL;
+    const struct node *backup = NULL;
+    struct err err;
+
+    if (note->words[0] != '\0') {
+        (void)printf("These backups and segments are damaged:%s\n", note->words);
+    }
+    while (backup == NULL || !has_taken(backup, note->wall_ms)) {
+        await_tell(&await, "Waiting for the daemon to look for holes in the archive");
+        if (!await_more(&await)) {
+            return ctl_error("the daemon has not looked for holes in the archive; `" CTL_NAME
+                             " list` says why");
+        }
+        if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+            return ctl_fail(&err);
+        }
+        backup = tree_child(cluster, "backup");
+        if (member_flag(backup, "running")) {
+            await_extend(&await);
+        }
+    }
+    print_windows(cluster);
+    if (note->words[0] != '\0' || member_flag(backup, "damaged")) {
+        return ctl_error("files of the repository are damaged or missing; `" CTL_NAME
+                         " list` says if anything is left to do");
+    }
+    (void)printf("Success: no file of the repository is damaged or lost.\n");
+    return CTL_OK;
+}
+
+int promise_verify(struct ctl *ctl, const struct repository *repository, const char *data_dir)
+{
+    struct backups found;
+    struct err err;
+    enum status status;
+    bool can = false;
+
+    if (can_annotate(repository, &can, &err) != STATUS_OK ||
+        promise_check_owner(ctl, repository, &err) != STATUS_OK ||
+        repository_read(repository, &found, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    status =
+        can ? read_all(repository, &found, &err)
+            : ERR(&err, REFUSED, "this pgBackRest cannot verify; install version 2.41 or later");
+    backups_free(&found);
+    if (status != STATUS_OK ||
+        hand_over(backups_place(&repository->backup), data_dir, &found.verified, &err) !=
+            STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return conclude(ctl, &found.verified);
+}
