@@ -57,9 +57,10 @@ def test_a_new_cluster_makes_an_encrypted_backup(lab):
     lab.set_up(*OF_THE_FILE)
     section = lab.rest("n1", "/config")[1]["auto_backup"]
     assert "directory" not in section and section["keep"] == 2
-    lab.wait_for(lambda: "restore can go" in lab.ctl("list").stdout, "the first backup")
+    lab.wait_for(lambda: "Restores work from" in lab.ctl("list").stdout, "the first backup")
     assert info(lab)["cipher"] == "aes-256-cbc"
     assert b"db-system-id" not in lab.s3.request("/ha/backup/demo/backup.info")
+    assert "Success" in lab.ctl("backup", "verify", on=lab.primary()).stdout
 
 
 def test_enable_proves_again_that_a_node_can_write(lab):

@@ -26,7 +26,7 @@ import slow_archive
 from lab import POSTGRES_PROGRAMS, merge, own_by_postgres
 from pgbackrest import back_up
 from quick_start import QuickStartLab, finish
-from repository import AS_POSTGRES
+from repository import AS_POSTGRES, archive_a_segment
 from test_standby_cluster import follow, go_to_other_site
 
 SEED = int(os.environ.get("SEED") or 1)
@@ -35,6 +35,7 @@ COPY = "/var/lib/postgresql/copy"
 IN_MEMORY = "X-mount.mkdir,size=1g,mode=700,uid=postgres,gid=postgres"
 FAR = "far"  # The machine of the second site.
 SEGMENT_BYTES = 16 << 20
+WINDOW = re.compile(r"work from (\S+) to (?:(\d\S+)\.|the end of the archive)")
 
 STEPS = {}
 
@@ -43,10 +44,14 @@ def text_of(moment):
     return datetime.datetime.fromtimestamp(moment, datetime.timezone.utc).isoformat()
 
 
+def moment_of(text):
+    return datetime.datetime.fromisoformat(text).timestamp()
+
+
 class Life:
     def __init__(self, lab):
         self.lab, self.ledger, self.chance = lab, ledger.Ledger(), random.Random(SEED)
-        self.restores = 0
+        self.restores = self.damages = 0
         lab.set_up()
         lab.sql(None, "CREATE TABLE ledger (id bigint PRIMARY KEY)")
         self.born = self.checked = time.time()
@@ -67,20 +72,28 @@ class Life:
         primary = self.lab.wait_for_primary()
         return self.chance.choice([primary] * 4 + self.lab.replicas())
 
-    def earliest(self):
-        """The earliest moment that `list` promises."""
-        def promise():
-            said = self.lab.ctl("list", on=self.lab.wait_for_primary()).stdout
-            found = re.search(r"a restore can go back to (\S+)\.", said)
-            since = found and datetime.datetime.fromisoformat(found[1]).timestamp()
-            return since and since < time.time() and max(since, self.born)
+    def listed(self):
+        return self.lab.ctl("list", on=self.lab.wait_for_primary()).stdout
 
-        return self.lab.wait_for(promise, "a time to which a restore can go back")
+    def windows(self):
+        """What `list` promises, as soon as that includes the present."""
+        def promised():
+            found, now = WINDOW.findall(self.listed()), time.time()
+            spans = [(max(moment_of(since), self.born), moment_of(until) if until else now)
+                     for since, until in found]
+            is_open = found and not found[-1][1] and spans[-1][0] < now
+            return is_open and [span for span in spans if span[0] <= span[1]]
+
+        return self.lab.wait_for(promised, "a window of restores that reaches the present")
+
+    def earliest(self):
+        return self.windows()[0][0]
 
     def some_moment(self):
         """Half of the moments lie in the last step, which no restore has crossed yet."""
-        since = max(self.earliest(), self.chance.choice([0, self.checked]))
-        return self.chance.uniform(since, time.time())
+        least = self.chance.choice([0, self.checked])
+        since, until = self.chance.choice([span for span in self.windows() if span[1] >= least])
+        return self.chance.uniform(max(since, least), until)
 
     def check(self):
         lab = self.lab
@@ -198,6 +211,38 @@ def make_a_backup(life):
     with life.ledger.writing(life.lab):
         back_up(life.lab)
     assert life.lab.repository.labels()[-1] not in before
+
+
+@step
+def damage_the_repository(life):
+    """A segment is lost or cut short, or a file of the last backup is cut short."""
+    lab, repository = life.lab, life.lab.repository
+    life.check_all_wal()
+    with life.ledger.writing(lab):
+        segment, _ = (archive_a_segment(lab, repository) for _ in range(2))
+    kind = life.chance.choice(["lost segment", "cut segment", "cut backup"])
+    label = repository.labels()[-1]
+    pattern = f"backup/*/{label}/bundle/*" if kind == "cut backup" else f"archive/*/*/*/{segment}-*"
+    file = max(repository.path.glob(pattern), key=os.path.getsize)
+    print(f"{text_of(time.time())}     {kind}: {file.relative_to(repository.path)}", flush=True)
+    if kind == "lost segment":
+        file.unlink()
+    else:
+        os.truncate(file, file.stat().st_size // 2)
+    damaged = int(time.time())
+    done = lab.ctl("backup", "verify", on=lab.wait_for_primary(), check=False)
+    assert done.returncode == 1 and "damaged or missing" in done.stderr, done.stdout + done.stderr
+    life.damages += 1
+    if life.damages > 1:  # The daemon repairs only once a day.
+        lab.wait_for(lambda: not lab.ctl("backup", "now", "--full", on=lab.primary(),
+                                         check=False).returncode, "a full backup")
+    lab.ctl("reload", "--force")  # A new primary would wait for a minute.
+    lab.wait_for(lambda: repository.labels()[-1] != label, "a new backup")
+    if kind != "cut backup":
+        lab.wait_for(lambda: life.windows()[-1][0] >= damaged, "a window after the gap")
+    disturbances.wait_until_ok(lab)
+    for window in life.windows()[-2:]:
+        life.check_copy(window[1])
 
 
 @step
