@@ -19,7 +19,7 @@ static const struct help {
     {"setup",
      "Run this as root on the first machine of a new cluster. It makes the settings and passwords "
      "of all nodes, and shows a code. Each other machine then runs `pgbatonctl join` with that "
-     "code.",
+     "code. With --from-backup the cluster begins with the data of a backup.",
      {"setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --vip 10.0.0.50/24"},
      "Whoever has the code gets the passwords of the cluster. With --mode async a failover may "
      "lose the last commits. --undo stops PostgreSQL on this machine."},

@@ -9,7 +9,7 @@
 #include "base/name.h"
 #include "base/text.h"
 
-#define SPECS_MAX  16
+#define SPECS_MAX  32
 #define NAMES_SIZE 64
 
 /* Codes of long options are the place in the table plus this; letters are far below. */

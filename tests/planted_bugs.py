@@ -1540,7 +1540,7 @@ MUTANTS: list[tuple[str, ...]] = [
      "deploy/ansible/roles/pgbaton/tasks/ask.yml", "when: pgbaton_down | length > 0 and",
      "when: false and"),
     ("tune-silent", "a cluster is tuned although a node does not tell its size",
-     "cli/tune/cmd_tune.c", "return err->status;", "return STATUS_OK;"),
+     "cli/kit/plan/tuner.c", "return err->status;", "return STATUS_OK;"),
     ("tune-container", "a container claims the watchdog of its host", "cli/kit/watchdog_sys.c",
      'file_exists("/run/.containerenv")', "false"),
     ("tune-armed", "a watchdog is taken from the program that feeds it", "cli/kit/watchdog_sys.c",

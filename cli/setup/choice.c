@@ -13,6 +13,7 @@
 #include "pgctl/version.h"
 
 #define ANSWER_SIZE 1024
+#define TTL_MAX     3600
 #define MAJOR_FIRST 13
 #define MAJOR_LAST  99
 
@@ -212,6 +213,14 @@ static bool is_mode(const char *typed)
 
 static enum status choose_mode(const struct choice *choice, struct plan *plan, struct err *err)
 {
+    int64_t ttl = 0;
+
+    if (choice->ttl != NULL && (tree_plain_kind(choice->ttl) != NODE_INT ||
+                                !value_count(choice->ttl, &ttl) || ttl < 1 || ttl > TTL_MAX)) {
+        return ERR(
+            err, INVALID, "--ttl %s: give whole seconds, from 1 to %d", choice->ttl, TTL_MAX);
+    }
+    plan->ttl = choice->ttl;
     plan->is_synchronous =
         choice->mode == NULL ? plan->node_count >= 3 : text_equal(choice->mode, "quorum");
     return choice->mode == NULL || is_mode(choice->mode)
@@ -310,9 +319,14 @@ enum status choice_plan(
     plan->scope = choice->scope;
     plan->vip = choice->vip;
     plan->raft_password = settle_password(ctl, "raft.password");
-    plan->superuser_password = settle_password(ctl, "postgresql.authentication.superuser.password");
-    plan->replication_password =
-        settle_password(ctl, "postgresql.authentication.replication.password");
+    plan->superuser = choice->superuser != NULL ? choice->superuser : "postgres";
+    if (plan->superuser_password == NULL ||
+        plan->replication_password == NULL) { /* A journal has those of its data. */
+        plan->superuser_password =
+            settle_password(ctl, "postgresql.authentication.superuser.password");
+        plan->replication_password =
+            settle_password(ctl, "postgresql.authentication.replication.password");
+    }
     for (char **word = choice->nodes; *word != NULL; word++) {
         if (add_node(plan, *word, err) != STATUS_OK) {
             return err->status;
@@ -320,6 +334,7 @@ enum status choice_plan(
     }
     if (check_nodes(choice, plan, err) != STATUS_OK ||
         plan_check_name(plan->scope, err) != STATUS_OK ||
+        plan_check_name(plan->superuser, err) != STATUS_OK ||
         choose_mode(choice, plan, err) != STATUS_OK ||
         check_vip(choice, plan, "--vip", choice->vip, err) != STATUS_OK ||
         check_vip(choice, plan, "--proxy-vip", choice->proxy_vip, err) != STATUS_OK ||

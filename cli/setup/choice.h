@@ -10,6 +10,7 @@
 struct choice {
     const char *scope;
     const char *mode;
+    const char *ttl;
     const char *major;
     const char *data_dir;
     const char *backup;
@@ -19,6 +20,15 @@ struct choice {
     struct options_list tls_names;
     struct options_list witnesses;
     bool tunes;
+    bool checks;
+    bool force;
+    const char *from_backup;
+    const char *stanza;
+    const char *to;
+    const char *timeline;
+    const char *superuser;
+    bool is_lost;
+    bool is_copy;
     char **nodes;         /* As they were typed, with NULL at the end. */
     struct node *earlier; /* The settings that an earlier run has written; NULL: none. */
 };

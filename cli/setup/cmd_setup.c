@@ -9,28 +9,62 @@
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/meet/invite.h"
-#include "cli/kit/operation_sys.h"
 #include "cli/kit/plan/proxies.h"
 #include "cli/kit/plan/settle.h"
 #include "cli/kit/plan/tuner.h"
 #include "cli/kit/repository/welcome.h"
+#include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
-#include "cli/setup/choice.h"
+#include "cli/setup/setup.h"
 #include "cli/setup/undo_sys.h"
 #include "conf/size_sys.h"
-#include "conf/tree_yaml.h"
 
 #define SIZES_MS 60000
 #define POLL_MS  250
 
-struct setup {
-    struct ctl *ctl;
-    struct choice choice;
-    struct plan plan;
-    struct meeting meeting;
-    struct node *root; /* The settings that the command line asks for. */
-};
+/* A second run may have other options, but not for the data that the first one has brought. */
+static int choose_source(void *argument)
+{
+    struct setup *job = argument;
+    struct choice *choice = &job->choice;
+    const char *const options[][2] = {
+        {"from-backup ", choice->from_backup        },
+        {"lost",         choice->is_lost ? "" : NULL},
+        {"copy",         choice->is_copy ? "" : NULL},
+        {"stanza ",      choice->stanza             },
+        {"to ",          choice->to                 },
+        {"timeline ",    choice->timeline           },
+        {"superuser ",   choice->superuser          },
+    };
+    char bytes[sizeof job->request];
+    struct text request;
+    struct err err;
+
+    text_init(&request, bytes, sizeof bytes);
+    for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
+        if (options[i][1] != NULL) {
+            text_addf(&request, " --%s%s", options[i][0], options[i][1]);
+        }
+    }
+    if (choice->from_backup == NULL && request.length > 0) {
+        return ctl_error("give%s only together with --from-backup", bytes);
+    }
+    text_addf(&request, " --cluster %s", choice->scope);
+    if (job->source.is_recalled && !text_equal(job->request, bytes)) {
+        return ctl_error(
+            "`setup%s` is unfinished here. Give those options to go on, or run: sudo " CTL_NAME
+            " setup --undo",
+            job->request);
+    }
+    text_copy_cut(job->request, sizeof job->request, bytes);
+    if (meeting_read_code(&job->meeting, &err) != STATUS_OK ||
+        (file_exists(settle_path(job->ctl)) &&
+         settle_read_own(job->ctl, &choice->earlier, &err) != STATUS_OK)) {
+        return ctl_fail(&err);
+    }
+    return source_is_due(job) ? from_backup_choose(job) : CTL_OK;
+}
 
 static int make_plan(void *argument)
 {
@@ -39,10 +73,7 @@ static int make_plan(void *argument)
     struct choice *choice = &job->choice;
     struct err err;
 
-    if (meeting_read_code(&job->meeting, &err) != STATUS_OK ||
-        (file_exists(settle_path(ctl)) &&
-         settle_read_own(ctl, &choice->earlier, &err) != STATUS_OK) ||
-        choice_plan(ctl, choice, &job->plan, &err) != STATUS_OK) {
+    if (choice_plan(ctl, choice, &job->plan, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     job->root = plan_first(&ctl->tree, &job->plan);
@@ -51,7 +82,29 @@ static int make_plan(void *argument)
             &ctl->tree, job->root, "bootstrap.dcs." TUNING_KEY,
             tuner_make_key(&ctl->tree, size_own()));
     }
+    if (job->root != NULL && choice->from_backup != NULL) {
+        tree_put_path(
+            &ctl->tree, job->root, "bootstrap." SETUP_METHOD ".source",
+            tree_string(&ctl->tree, job->request + 1));
+    }
     return tree_full(&ctl->tree) ? ctl_error("out of memory") : CTL_OK;
+}
+
+/* Writing the settings checks the machine too, but data may take hours before that. */
+static int check_machine(void *argument)
+{
+    struct setup *job = argument;
+    struct err err;
+
+    if (!source_is_due(job)) {
+        return job->choice.checks
+                   ? ctl_error(
+                         "this machine is a node already, as \"%s\" shows", settle_path(job->ctl))
+                   : CTL_OK;
+    }
+    return settle_check(job->ctl, job->root, !job->source.is_recalled, &err) == STATUS_OK
+               ? from_backup_check(job)
+               : ctl_fail(&err);
 }
 
 static int prepare_backups(void *argument)
@@ -59,6 +112,9 @@ static int prepare_backups(void *argument)
     struct setup *job = argument;
     struct err err;
 
+    if (source_is_due(job) && from_backup_keeps_stanza(job)) {
+        return from_backup_take_stanza(job);
+    }
     return welcome_first(
                job->ctl, job->choice.backup, job->choice.earlier != NULL, job->root, &err) ==
                    STATUS_OK
@@ -77,7 +133,9 @@ static enum status keep_first(
         "raft.self_addr",
         "raft.partner_addrs",
         "vip",
+        ("bootstrap." SETUP_METHOD ".source"),
         choice->mode != NULL ? "bootstrap.dcs.synchronous_mode" : NULL,
+        choice->ttl != NULL ? "bootstrap.dcs.ttl" : NULL,
         choice->major != NULL ? "postgresql.bin_dir" : NULL,
         choice->data_dir != NULL ? "postgresql.data_dir" : NULL,
         "pgbouncer.databases_file",
@@ -110,13 +168,11 @@ static int write_settings(void *argument)
         return keep_first(ctl, &job->choice, job->root, &err) == STATUS_OK ? CTL_OK
                                                                            : ctl_fail(&err);
     }
-    text_add(&ctl->text, SETTLE_HEAD);
-    if (tree_yaml_print(job->root, &ctl->text, &err) != STATUS_OK ||
-        settle_write(ctl, job->root, ctl->text.data, SETTLE_ALONE, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    if (source_is_due(job)) {
+        return source_bring(job);
     }
-    text_init(&ctl->text, ctl->text.data, ctl->text.size);
-    return CTL_OK;
+    return settle_write(ctl, job->root, NULL, SETTLE_ALONE, &err) == STATUS_OK ? CTL_OK
+                                                                               : ctl_fail(&err);
 }
 
 /* Beside the settings, and not where the programs look for them: there may be others already. */
@@ -167,6 +223,23 @@ static int write_proxies(void *argument)
     return status == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
+/* The file tells, because a backup may have brought a ttl. */
+static void advise_ttl(struct ctl *ctl)
+{
+    const char *const detect[] = {"systemd-detect-virt", "--vm", NULL};
+    struct node *root = NULL;
+    char kind[64];
+    struct err unknown;
+
+    if (settle_read_own(ctl, &root, &unknown) == STATUS_OK &&
+        tree_get(root, "bootstrap.dcs.ttl") == NULL &&
+        run_program(detect, kind, sizeof kind) == 0) {
+        (void)printf("This is a virtual machine. With the default ttl of 2, a stall of 0.6 s "
+                     "causes a failover.\nUse 5, or 10 with live migration: sudo " CTL_NAME
+                     " edit-config -s ttl=5\n");
+    }
+}
+
 static int start(void *argument)
 {
     const struct setup *job = argument;
@@ -178,6 +251,9 @@ static int start(void *argument)
     if (!is_again && plan_waits_across_sites(&job->plan)) {
         (void)printf("Commits will wait for a replica in another site, so that the loss of a site "
                      "loses none\n(synchronous_cross_site: prefer_remote).\n");
+    }
+    if (!is_again && job->plan.node_count > 1) {
+        advise_ttl(job->ctl);
     }
     return settle_start(job->ctl);
 }
@@ -242,7 +318,9 @@ static int tune(void *argument)
 }
 
 static const struct operation_step table[] = {
+    {"source",   choose_source,   NULL, OPERATION_CHECK, 0},
     {"plan",     make_plan,       NULL, OPERATION_CHECK, 0},
+    {"machine",  check_machine,   NULL, OPERATION_CHECK, 0},
     {"backups",  prepare_backups, NULL, OPERATION_ASK,   0},
     {"settings", write_settings,  NULL, OPERATION_ASK,   0},
     {"proxies",  write_proxies,   NULL, OPERATION_ASK,   0},
@@ -266,13 +344,15 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
     struct setup job = {.ctl = ctl, .choice.scope = "ha"};
     struct choice *choice = &job.choice;
     bool undoes = false;
-    bool force = false;
     const struct options_spec specs[] = {
         OPTION_VALUE("cluster", 0, &choice->scope, "NAME", "the name of the cluster; default ha"),
         OPTION_VALUE(
             "mode", 0, &choice->mode, "quorum|async",
             "whether a commit waits for a replica; default quorum. async sets ttl "
             "to " PLAN_ASYNC_TTL),
+        OPTION_VALUE(
+            "ttl", 0, &choice->ttl, "SECONDS",
+            "a lost primary is replaced within about this time; default 2"),
         OPTION_VALUE(
             "vip", 0, &choice->vip, "ADDRESS/BITS", "an address that the primary always has"),
         OPTION_VALUE(
@@ -299,25 +379,59 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "backup", 0, &choice->backup, "DIR",
             "pgBackRest makes backups into this directory, which all nodes share"),
         OPTION_VALUE("data-dir", 0, &choice->data_dir, "DIR", "where PostgreSQL keeps its data"),
+        OPTION_VALUE(
+            "from-backup", 0, &choice->from_backup, "DIR",
+            "begin with the data of these backups, or of those that pgbackrest.conf names"),
+        OPTION_FLAG(
+            "lost", 0, &choice->is_lost,
+            "with --from-backup: the old cluster is lost, and this one takes its stanza"),
+        OPTION_FLAG(
+            "copy", 0, &choice->is_copy,
+            "with --from-backup: the old cluster goes on, and its stanza is only read"),
+        OPTION_VALUE(
+            "stanza", 0, &choice->stanza, "NAME",
+            "of those backups; default the name of the cluster"),
+        OPTION_VALUE(
+            "to", 0, &choice->to, "TIME", "recover them to this time or LSN; default latest"),
+        OPTION_VALUE(
+            "timeline", 0, &choice->timeline, "NUMBER", "recover them along this timeline"),
+        OPTION_VALUE(
+            "superuser", 0, &choice->superuser, "ROLE",
+            "a superuser that they have; default postgres"),
+        OPTION_FLAG(
+            "check", 0, &choice->checks, "with --from-backup: only check, and change nothing"),
         MEETING_OPTION(&job.meeting),
         OPTION_FLAG(
             "undo", 0, &undoes,
             "stop this node and move its files aside, so that it can begin anew"),
-        OPTION_FLAG("force", 0, &force, "with --undo: do not ask whether this is meant"),
+        OPTION_FLAG(
+            "force", 0, &choice->force, "with --undo or --lost: do not ask whether this is meant"),
     };
     struct operation operation;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (call.ok && undoes && call.count == 0) {
-        return undo_setup(ctl, force);
-    }
-    if (!call.ok || undoes || force || (call.count == 0 && !prompt_is_terminal())) {
+    if (!call.ok ||
+        (undoes ? call.count > 0 || choice->checks : call.count == 0 && !prompt_is_terminal()) ||
+        (!undoes && choice->from_backup == NULL && (choice->force || choice->checks))) {
         return ctl_call_usage(&call, usage);
+    }
+    if (source_recall(&job) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (undoes) {
+        return job.source.is_recalled ? source_undo(&job) : undo_setup(ctl, choice->force);
     }
     if (call.count == 0 && !choice_ask(ctl, choice, &job.plan)) {
         return CTL_FAILED;
     }
     choice->nodes = call.words;
     operation_init(&operation, &kind, ctl, NULL, &job);
-    return operation_begin(&operation);
+    if (!choice->checks) {
+        return operation_begin(&operation);
+    }
+    if (operation_check(&operation) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf("Nothing speaks against it so far, and nothing was changed.\n");
+    return CTL_OK;
 }

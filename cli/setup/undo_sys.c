@@ -15,6 +15,7 @@
 #include "cli/kit/watchdog_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/setup/passwords_sys.h"
+#include "cli/setup/setup.h"
 
 #define PATHS_MAX   8
 #define SUFFIX_SIZE 32
@@ -61,7 +62,8 @@ static void find_paths(const struct ctl *ctl, const struct node *root, struct un
     /* An unfinished initdb or clone has no record yet. A server that runs without the daemon is
      * Patroni's, or the user's. */
     if (data_dir != NULL && data_dir[0] == '/' && !place_is_empty(data_dir) &&
-        (has_file(data_dir, PRODUCT_NAME ".record") || has_file(undo->store_dir, "partial")) &&
+        (has_file(data_dir, PRODUCT_NAME ".record") || has_file(undo->store_dir, "partial") ||
+         tree_get(root, "bootstrap." SETUP_METHOD) != NULL) &&
         (this_node_runs(undo->store_dir) || !server_may_run(data_dir))) {
         undo->data_dir = data_dir;
         add_path(undo, data_dir);

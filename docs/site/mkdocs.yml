@@ -56,6 +56,7 @@ nav:
           - docs/backup.md
           - docs/backup-s3.md
           - Restore: docs/restore.md
+          - A new cluster from backups: docs/from-backup.md
           - docs/troubleshooting.md
           - docs/failover.md
           - docs/rebuild.md

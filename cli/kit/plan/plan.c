@@ -133,7 +133,7 @@ static void add_host_line(
     struct tree *tree, struct node *list, const struct plan *plan, const char *who,
     const char *from)
 {
-    char bytes[160];
+    char bytes[256];
     struct text text;
 
     text_init(&text, bytes, sizeof bytes);
@@ -141,12 +141,54 @@ static void add_host_line(
     tree_append(list, tree_string(tree, bytes));
 }
 
+static const char *superuser(const struct plan *plan)
+{
+    return plan->superuser != NULL ? plan->superuser : "postgres";
+}
+
+/* The method peer lets the daemon in only as postgres. */
+static struct node *begin_lines(struct tree *tree, const struct plan *plan)
+{
+    struct node *list = tree_list(tree);
+    char line[128];
+
+    if (list != NULL && !text_equal(superuser(plan), "postgres")) {
+        text_print(line, sizeof line, "local all %s scram-sha-256", superuser(plan));
+        tree_append(list, tree_string(tree, line));
+    }
+    return list;
+}
+
+static struct node *add_node_lines(struct tree *tree, struct node *list, const struct plan *plan)
+{
+    char who[128];
+
+    text_print(who, sizeof who, "all %s", superuser(plan));
+    for (uint32_t i = 0; i < plan->node_count && list != NULL; i++) {
+        const struct plan_node *node = &plan->nodes[i];
+        const char *bits = strchr(node->address, ':') == NULL ? "32" : "128";
+        char from[128];
+
+        if (!node->witness) {
+            text_print(from, sizeof from, "%s/%s", node->address, bits);
+            add_host_line(tree, list, plan, who, from);
+            add_host_line(tree, list, plan, "replication replicator", from);
+        }
+    }
+    return list;
+}
+
+struct node *plan_node_lines(struct tree *tree, const struct plan *plan)
+{
+    return add_node_lines(tree, begin_lines(tree, plan), plan);
+}
+
 /* Users of this machine under their own names, which pg_upgrade and `sudo -u postgres psql` need;
  * clients of the same networks, and the nodes wherever they are. Whoever comes over a network needs
  * a password. The lines have addresses, because a name there needs a reverse look-up. */
 static struct node *hba(struct tree *tree, const struct plan *plan)
 {
-    struct node *list = tree_list(tree);
+    struct node *list = begin_lines(tree, plan);
 
     if (list == NULL) {
         return NULL;
@@ -154,21 +196,7 @@ static struct node *hba(struct tree *tree, const struct plan *plan)
     tree_append(list, tree_string(tree, "local all all peer"));
     add_host_line(tree, list, plan, "all all", "samenet");
     add_host_line(tree, list, plan, "replication replicator", "samenet");
-    for (uint32_t i = 0; i < plan->node_count; i++) {
-        const struct plan_node *node = &plan->nodes[i];
-        const char *bits = strchr(node->address, ':') == NULL ? "32" : "128";
-        char bytes[128];
-        struct text text;
-
-        if (node->witness) {
-            continue;
-        }
-        text_init(&text, bytes, sizeof bytes);
-        text_addf(&text, "%s/%s", node->address, bits);
-        add_host_line(tree, list, plan, "all postgres", bytes);
-        add_host_line(tree, list, plan, "replication replicator", bytes);
-    }
-    return list;
+    return add_node_lines(tree, list, plan);
 }
 
 static struct node *partners(struct tree *tree, const struct plan *plan)
@@ -193,6 +221,9 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
     } else {
         put_truth(tree, root, "bootstrap.dcs.synchronous_mode", "off");
         tree_put_path(tree, root, "bootstrap.dcs.ttl", tree_scalar(tree, NODE_INT, PLAN_ASYNC_TTL));
+    }
+    if (plan->ttl != NULL) {
+        tree_put_path(tree, root, "bootstrap.dcs.ttl", tree_scalar(tree, NODE_INT, plan->ttl));
     }
     put_truth(tree, root, "bootstrap.dcs.postgresql.copy_log", "true");
     if (plan_waits_across_sites(plan)) {
@@ -222,7 +253,7 @@ static void put_postgresql(struct tree *tree, struct node *root, const struct pl
     tree_put_path(tree, root, "postgresql.connect_address", address(tree, host, POSTGRESQL_PORT));
     put(tree, root, "postgresql.data_dir", plan->data_dir);
     put(tree, root, "postgresql.bin_dir", plan->bin_dir);
-    put(tree, root, "postgresql.authentication.superuser.username", "postgres");
+    put(tree, root, "postgresql.authentication.superuser.username", superuser(plan));
     put(tree, root, "postgresql.authentication.superuser.password", plan->superuser_password);
     put(tree, root, "postgresql.authentication.replication.username", "replicator");
     put(tree, root, "postgresql.authentication.replication.password", plan->replication_password);

@@ -39,6 +39,7 @@ struct plan {
     uint32_t node_count;
     uint32_t self; /* The node on this machine. */
     bool is_synchronous;
+    const char *ttl;            /* Whole seconds; NULL: the default of the mode. */
     bool has_failover_slots;    /* Its PostgreSQL knows logical slots with `failover`. */
     const char *vip;            /* NULL: none. */
     const struct node *tls;     /* That section of the settings; NULL: none. */
@@ -46,6 +47,7 @@ struct plan {
     const char *databases_file; /* There the daemon tells PgBouncer the address of the primary. */
     const char *data_dir;
     const char *bin_dir;
+    const char *superuser; /* NULL: postgres. */
     const char *raft_password;
     const char *superuser_password;
     const char *replication_password;
@@ -76,6 +78,9 @@ MUST_CHECK enum status plan_check_sites(const struct plan *plan, struct err *err
 /* True if commits are to wait for a replica in another site. Else a replica beside the primary
  * could confirm them, and nobody would take over after the loss of that site. */
 bool plan_waits_across_sites(const struct plan *plan);
+
+/* The lines of pg_hba that the nodes themselves need. NULL if the tree is full. */
+struct node *plan_node_lines(struct tree *tree, const struct plan *plan);
 
 /* The settings of the first node. NULL if the tree is full. */
 struct node *plan_first(struct tree *tree, const struct plan *plan);

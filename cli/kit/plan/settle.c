@@ -164,7 +164,7 @@ static enum status check_vip(const struct conf *conf, struct err *err)
     return STATUS_OK;
 }
 
-static enum status check_machine(const struct conf *conf, struct err *err)
+static enum status check_machine(const struct conf *conf, bool must_be_empty, struct err *err)
 {
     static const char own[] =
         "Does " PRODUCT_NAME " run here? To begin anew, run: sudo " CTL_NAME " setup --undo";
@@ -183,7 +183,7 @@ static enum status check_machine(const struct conf *conf, struct err *err)
             "disable --now postgresql",
             err);
     }
-    return status == STATUS_OK ? check_left(conf, err) : status;
+    return status == STATUS_OK && must_be_empty ? check_left(conf, err) : status;
 }
 
 static enum status check_file(const char *path, bool is_alone, struct err *err)
@@ -196,7 +196,7 @@ static enum status check_file(const char *path, bool is_alone, struct err *err)
     problems_init(&problems);
     if (conf_load(&file, path, no_variables, CONF_CHECK_STRICT, &problems) == STATUS_OK) {
         certificates_check(&file.conf, &problems);
-        status = is_alone ? check_machine(&file.conf, err) : STATUS_OK;
+        status = is_alone ? check_machine(&file.conf, true, err) : STATUS_OK;
         conf_unload(&file);
     }
     for (uint32_t i = 0; i < problems.count; i++) {
@@ -254,12 +254,23 @@ static enum status make_dir(
     return place_make_dirs(dir, user, err);
 }
 
-enum status settle_write(
-    struct ctl *ctl, const struct node *root, const char *text, enum settle_place place,
-    struct err *err)
+enum status settle_check(struct ctl *ctl, struct node *root, bool must_be_empty, struct err *err)
+{
+    static struct conf conf;
+    static struct problems problems; /* settle_write() tells them, when the directories exist. */
+
+    problems_init(&problems);
+    conf_read(
+        &conf, &ctl->tree, tree_copy(&ctl->tree, root), settle_path(ctl), CONF_CHECK_START,
+        &problems);
+    return conf.postgresql.data_dir == NULL
+               ? ERR(err, INVALID, "--data-dir: give a path that begins with /")
+               : check_machine(&conf, must_be_empty, err);
+}
+
+enum status settle_make_dirs(const struct ctl *ctl, const struct node *root, struct err *err)
 {
     const char *path = settle_path(ctl);
-    const bool is_again = file_exists(path); /* Then a daemon may have the ports. */
     char dir[PLACE_PATH_SIZE];
     struct place_user user;
     enum status status = place_find_user(&user, err);
@@ -281,12 +292,28 @@ enum status settle_write(
         *strrchr(dir, '/') = '\0';
         status = place_make_dirs(dir, &user, err);
     }
-    if (status == STATUS_OK) {
-        status = place_file(
-            path, text, &user, place == SETTLE_ALONE && !is_again ? check_alone : check_beside,
-            err);
+    return status;
+}
+
+enum status settle_write(
+    struct ctl *ctl, const struct node *root, const char *text, enum settle_place place,
+    struct err *err)
+{
+    const char *path = settle_path(ctl);
+    const bool is_alone =
+        place == SETTLE_ALONE && !file_exists(path); /* Else a daemon may have the ports. */
+    struct text printed = ctl->text;
+    struct place_user user;
+
+    text_add(&printed, text == NULL ? SETTLE_HEAD : "");
+    if ((text == NULL && tree_yaml_print(root, &printed, err) != STATUS_OK) ||
+        settle_make_dirs(ctl, root, err) != STATUS_OK || place_find_user(&user, err) != STATUS_OK ||
+        place_file(
+            path, text != NULL ? text : printed.data, &user, is_alone ? check_alone : check_beside,
+            err) != STATUS_OK) {
+        return err->status;
     }
-    return status == STATUS_OK ? settle_equip(root, err) : status;
+    return settle_equip(root, err);
 }
 
 enum status settle_equip(const struct node *root, struct err *err)

@@ -41,11 +41,18 @@ enum settle_place {
 
 /*
  * Writes the settings of this machine, with all that the daemon needs around them. REFUSED if it
- * has other settings, INVALID if they do not fit this machine.
+ * has other settings, INVALID if they do not fit this machine. Without `text` it prints `root`.
  */
 MUST_CHECK enum status settle_write(
     struct ctl *ctl, const struct node *root, const char *text, enum settle_place place,
     struct err *err);
+
+/* Two parts of that, for work that comes before the settings. The first one changes nothing, and
+ * checks the ports, and with `must_be_empty` the directories. */
+MUST_CHECK enum status settle_check(
+    struct ctl *ctl, struct node *root, bool must_be_empty, struct err *err);
+MUST_CHECK enum status settle_make_dirs(
+    const struct ctl *ctl, const struct node *root, struct err *err);
 
 /* The path of a file in the directory of the settings. */
 void settle_path_beside(const struct ctl *ctl, const char *name, char path[PLACE_PATH_SIZE]);

@@ -15,7 +15,7 @@ SEARCHES = {
     "reboot for a kernel": "reboot.html",
     "get a table back": "restore.html#get-a-table-back",
     "PITR": "restore.html",
-    "lose all machines": "backup.html#begin-again",
+    "lose all machines": "from-backup.html",
     "set up backups": "backup.html",
     "switchover": "switchover.html",
     "How do I add a node?": "membership.html#add-a-node",

@@ -1,0 +1,379 @@
+/*
+ * `setup --from-backup`: the first data come from a repository of pgBackRest.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock_sys.h"
+#include "base/file_sys.h"
+#include "base/number.h"
+#include "cli/kit/place_sys.h"
+#include "cli/kit/recovery/fetch_sys.h"
+#include "cli/kit/recovery/line.h"
+#include "cli/kit/recovery/timelines_sys.h"
+#include "cli/kit/repository/archive_sys.h"
+#include "cli/kit/repository/welcome.h"
+#include "cli/kit/run_sys.h"
+#include "cli/prompt_sys.h"
+#include "cli/setup/heritage_sys.h"
+#include "cli/setup/setup.h"
+#include "conf/backup.h"
+
+#define MB          UINT64_C(1000000)
+#define SPARE_BYTES (256 * MB) /* For the WAL of the replay. */
+#define PORT        5432       /* It only names a socket in the data directory. */
+
+static int as_postgres(struct setup *job, int (*work)(void *job))
+{
+    struct recovery_plan *plan = &job->recovery.plan;
+    const struct run run = {
+        .work = work,
+        .argument = job,
+        .user = RUN_POSTGRES,
+        .dir = "/",
+        .result = plan,
+        .result_size = sizeof *plan};
+    struct err err;
+    int status;
+
+    job->recovery.use = RECOVERY_ALONE;
+    job->recovery.port = PORT;
+    status = run_process(&run, &err);
+    plan->label[sizeof plan->label - 1] = '\0';
+    return status < 0 ? ctl_fail(&err) : status;
+}
+
+/* --- Before anything changes --- */
+
+static int plan_recovery(void *argument)
+{
+    struct recovery *recovery = &((struct setup *)argument)->recovery;
+    const struct repository repository = {.backup = recovery->backup};
+    struct backups backups;
+    struct err err;
+
+    if (repository_check_program(&repository, 0, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (repository_read(&repository, &backups, &err) != STATUS_OK) {
+        return ctl_error(
+            "%s. If the repository is encrypted, check repo1-cipher-type and repo1-cipher-pass in "
+            "pgbackrest.conf",
+            err.text);
+    }
+    backups_free(&backups);
+    return recovery_plan(recovery, &err) == STATUS_OK &&
+                   repository_check_program(&repository, recovery->plan.major, &err) == STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+int from_backup_choose(struct setup *job)
+{
+    static char major[12];
+    struct choice *choice = &job->choice;
+    struct recovery *recovery = &job->recovery;
+    struct place_user user;
+    int64_t line = 0;
+    struct err err;
+
+    recovery->backup.stanza = choice->stanza != NULL ? choice->stanza : choice->scope;
+    recovery->backup.directory = welcome_directory(choice->from_backup);
+    if (choice->is_lost == choice->is_copy) {
+        return ctl_error("--from-backup needs either --lost, if this cluster takes the place of "
+                         "the old one, or --copy, if the old one goes on");
+    }
+    if (choice->is_copy && text_equal(recovery->backup.stanza, choice->scope)) {
+        return ctl_error("a copy needs a name of its own; give both names, as in: --stanza ha "
+                         "--cluster staging");
+    }
+    if (choice->timeline != NULL &&
+        (!value_count(choice->timeline, &line) || line < 1 || line > UINT32_MAX)) {
+        return ctl_error("--timeline %s: give a number from 1 on", choice->timeline);
+    }
+    recovery->plan = (struct recovery_plan){.line = (uint32_t)line};
+    if (place_find_user(&user, &err) != STATUS_OK ||
+        welcome_check_names(&recovery->backup, &err) != STATUS_OK ||
+        recovery_read_target(
+            choice->to != NULL ? choice->to : "latest", choice->force, &recovery->target, &err) !=
+            STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (as_postgres(job, plan_recovery) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    text_print(major, sizeof major, "%" PRIu32, recovery->plan.major);
+    if (choice->major != NULL && !text_equal(choice->major, major)) {
+        return ctl_error(
+            "--postgresql %s: the backup is one of PostgreSQL %s. Begin with that version, and run "
+            "`upgrade` later",
+            choice->major, major);
+    }
+    choice->major = major;
+    return CTL_OK;
+}
+
+/* The repository does not tell the size of each tablespace, so all volumes count together. */
+static int check_places(void *argument)
+{
+    static struct fetch_tablespaces tablespaces;
+    const struct recovery *recovery = &((const struct setup *)argument)->recovery;
+    const uint64_t needed_mb = (recovery->plan.bytes + SPARE_BYTES) / MB;
+    char above[DIRS_PATH_SIZE];
+    uint64_t free_mb;
+    struct err err;
+
+    text_copy_cut(above, sizeof above, recovery->dir);
+    while (!file_exists(above) && strrchr(above, '/') != above) {
+        *strrchr(above, '/') = '\0';
+    }
+    free_mb = links_free_bytes(above) / MB;
+    if (fetch_find_tablespaces(recovery, &tablespaces, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    for (uint32_t i = 0; i < tablespaces.count; i++) {
+        const char *place = tablespaces.items[i].place;
+
+        if (!file_is_writable(place) || !place_is_empty(place)) {
+            return ctl_error(
+                "the backup has a tablespace in \"%s\". On each node, make that an empty directory "
+                "of the user postgres",
+                place);
+        }
+        free_mb += links_share_volume(place, above) ? 0 : links_free_bytes(place) / MB;
+    }
+    return free_mb >= needed_mb
+               ? CTL_OK
+               : ctl_error(
+                     "the backup needs %" PRIu64 " MB, and \"%s\" has room for %" PRIu64
+                     " MB; make room, or choose another place with --data-dir",
+                     needed_mb, recovery->dir, free_mb);
+}
+
+bool from_backup_keeps_stanza(const struct setup *job)
+{
+    const struct choice *choice = &job->choice;
+
+    return choice->is_lost &&
+           (choice->backup == NULL || text_equal(choice->backup, choice->from_backup));
+}
+
+static enum status tell_last_wal(const struct repository *repository, struct err *err)
+{
+    static struct backups_archive archive;
+    struct backups backups;
+    uint64_t last_ms = 0;
+    char time[WHEN_SIZE];
+    enum status status;
+
+    if (repository_read(repository, &backups, err) != STATUS_OK) {
+        return err->status;
+    }
+    status = repository_read_archive(repository, &backups, &archive, err);
+    backups_free(&backups);
+    for (uint32_t i = 0; i < archive.run_count; i++) {
+        last_ms = u64_max(last_ms, archive.runs[i].arrived_wall_ms);
+    }
+    if (status == STATUS_OK) {
+        when_print(last_ms - last_ms % 1000, ' ', time);
+        (void)printf(
+            "WAL last arrived in the stanza %s at %s. The new cluster takes this stanza over, so "
+            "no node of the old one may run again.\n",
+            repository->backup.stanza, time);
+    }
+    return status;
+}
+
+int from_backup_check(struct setup *job)
+{
+    struct recovery *recovery = &job->recovery;
+    const struct repository repository = {.backup = recovery->backup};
+    struct err err;
+
+    recovery->programs = job->plan.bin_dir;
+    recovery->user = job->plan.superuser;
+    if (job->source.is_recalled) {
+        return text_equal(recovery->dir, job->plan.data_dir)
+                   ? CTL_OK
+                   : ctl_error(
+                         "an earlier run has put data into \"%s\"; give that as --data-dir, or "
+                         "run: sudo " CTL_NAME " setup --undo",
+                         recovery->dir);
+    }
+    if (job->plan.data_dir[0] != '/' ||
+        !text_copy(recovery->dir, sizeof recovery->dir, job->plan.data_dir)) {
+        return ctl_error(
+            "--data-dir: give a path that begins with /, and has fewer than %d bytes",
+            DIRS_PATH_SIZE);
+    }
+    if (from_backup_keeps_stanza(job) &&
+        (repository_check_directory(&repository, &err) != STATUS_OK ||
+         repository_check_options(&repository, &err) != STATUS_OK ||
+         tell_last_wal(&repository, &err) != STATUS_OK)) {
+        return ctl_fail(&err);
+    }
+    return as_postgres(job, check_places);
+}
+
+int from_backup_take_stanza(struct setup *job)
+{
+    struct tree *tree = &job->ctl->tree;
+    struct err err;
+
+    if (!job->choice.force && !job->source.is_recalled &&
+        !prompt_confirm("Is the old cluster lost for good?")) {
+        return CTL_FAILED;
+    }
+    tree_put_path(
+        tree, job->root, "bootstrap.dcs." BACKUP_SECTION,
+        welcome_section(tree, &job->recovery.backup, false));
+    return welcome_other(job->ctl, job->root, tree_get(job->root, "bootstrap.dcs"), &err) ==
+                   STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+/* --- The data --- */
+
+/* Prints the first column of each row. */
+static enum status run_sql(
+    const struct recovery *recovery, const char *database, const char *sql, struct err *err)
+{
+    struct query *query = NULL;
+    const enum status status = recovery_ask(recovery, database, sql, &query, err);
+
+    for (uint32_t row = 0; status == STATUS_OK && row < query_row_count(query); row++) {
+        (void)printf("%s\n", query_value(query, row, 0));
+    }
+    query_close(query);
+    return status;
+}
+
+/* A copy also forgets the slot of each subscription, which DROP SUBSCRIPTION would take from the
+ * old cluster. */
+static enum status change_catalog(const struct setup *job, struct err *err)
+{
+    struct text sql = job->ctl->text;
+
+    text_add(
+        &sql, "SET pg_stat_statements.track = none; SET password_encryption = 'scram-sha-256';"
+              " DO 'BEGIN CREATE ROLE replicator; EXCEPTION WHEN duplicate_object THEN END';"
+              " ALTER ROLE replicator LOGIN REPLICATION VALID UNTIL 'infinity' PASSWORD ");
+    sql_add_literal(&sql, job->plan.replication_password);
+    text_add(&sql, "; ALTER ROLE SESSION_USER VALID UNTIL 'infinity' PASSWORD ");
+    sql_add_literal(&sql, job->plan.superuser_password);
+    if (job->choice.is_copy) {
+        text_add(
+            &sql,
+            "; UPDATE pg_subscription SET subenabled = false, subslotname = NULL RETURNING"
+            " format('The subscription %s is off. To turn it on, make a slot for it, and run ALTER "
+            "SUBSCRIPTION with SET (slot_name = ...), and then with ENABLE.', to_json(subname))");
+    }
+    return run_sql(&job->recovery, "postgres", sql.data, err);
+}
+
+/* The other databases are of use without a missing locale or extension, so those are no failure. */
+static enum status warn_of_missing(const struct recovery *recovery, struct err *err)
+{
+    static const char sql[] =
+        "SELECT format('Warning: the database %s has the extension %s, which this machine lacks. "
+        "Install it on each node.', to_json(current_database()), to_json(extname))"
+        " FROM pg_extension WHERE extname NOT IN (SELECT name FROM pg_available_extensions)";
+    struct query *query = NULL;
+    const enum status status = recovery_ask(
+        recovery, "postgres",
+        "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2", &query, err);
+
+    for (uint32_t row = 0; status == STATUS_OK && row < query_row_count(query); row++) {
+        if (run_sql(recovery, query_value(query, row, 0), sql, err) != STATUS_OK) {
+            (void)printf(
+                "Warning: a database does not open. If its locale is missing, add that on each "
+                "node: %s\n",
+                err->text);
+        }
+    }
+    query_close(query);
+    return status;
+}
+
+/* By this comment nothing expires for a week, and a later restore finds the old cluster's times. */
+static enum status note_left(const struct setup *job, struct err *err)
+{
+    const struct recovery *recovery = &job->recovery;
+    const uint32_t left =
+        recovery->plan.timeline != 0 ? recovery->plan.timeline : recovery->plan.line;
+    struct text text = job->ctl->text;
+    struct controldata control;
+    char path[LINKS_FILE_SIZE];
+    char *history = NULL;
+
+    if (server_read_control(recovery->programs, recovery->dir, &control, err) != STATUS_OK ||
+        timelines_read(recovery->dir, control.timeline, &history, err) != STATUS_OK) {
+        return err->status;
+    }
+    text_add(&text, history);
+    free(history);
+    history = NULL;
+    text_print(path, sizeof path, "%08" PRIX32 ".history", left);
+    if (left > 1 && fetch_wal(recovery, recovery->dir, path, &history, NULL, err) != STATUS_OK &&
+        err->status != STATUS_NOT_FOUND) {
+        return err->status;
+    }
+    line_add_left(&text, history != NULL ? history : "", left, clock_wall_ms());
+    free(history);
+    timelines_path(recovery->dir, control.timeline, path);
+    return file_replace(path, text.data, text.length, 0600, err);
+}
+
+static int discard(void *argument)
+{
+    const struct recovery *recovery = &((const struct setup *)argument)->recovery;
+    struct err err;
+
+    return place_is_empty(recovery->dir) || recovery_discard(recovery, &err) == STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
+}
+
+static int fetch(void *argument)
+{
+    struct setup *job = argument;
+    struct recovery *recovery = &job->recovery;
+    struct err err;
+
+    if (discard(job) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (recovery_run(recovery, &err) != STATUS_OK || change_catalog(job, &err) != STATUS_OK ||
+        warn_of_missing(recovery, &err) != STATUS_OK || recovery_end(recovery, &err) != STATUS_OK ||
+        (from_backup_keeps_stanza(job) && note_left(job, &err) != STATUS_OK) ||
+        heritage_take(job->ctl, &job->plan, job->choice.is_copy, &err) != STATUS_OK) {
+        return err.status == STATUS_NOT_FOUND || err.status == STATUS_FULL
+                   ? ctl_fail(&err)
+                   : ctl_error(
+                         "%s. This machine needs the locales and the preloaded libraries of the "
+                         "old ones, and --superuser if their superuser was not %s",
+                         err.text, recovery->user);
+    }
+    return CTL_OK;
+}
+
+int from_backup_fetch(void *argument)
+{
+    struct setup *job = argument;
+
+    /* The question may have waited for a long time, and only our own files may be discarded. */
+    if (!job->source.is_recalled && !place_is_empty(job->recovery.dir)) {
+        (void)ctl_error(
+            "\"%s\" is not empty any more; choose another --data-dir", job->recovery.dir);
+        return OPERATION_ENDED;
+    }
+    return as_postgres(job, fetch);
+}
+
+int from_backup_discard(void *argument)
+{
+    return as_postgres(argument, discard);
+}

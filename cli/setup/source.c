@@ -1,0 +1,130 @@
+/*
+ * The operation that gives the first node its data, and then settings that fit them.
+ */
+#include <stdio.h>
+
+#include "base/file_sys.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/plan/settle.h"
+#include "cli/kit/run_sys.h"
+#include "cli/prompt_sys.h"
+#include "cli/setup/heritage.h"
+#include "cli/setup/setup.h"
+#include "conf/tree_json.h"
+
+/* PostgreSQL's user reads the file, because that user could link it to one of root. */
+static enum status read_config(const struct setup *job, struct node **config, struct err *err)
+{
+    struct text text = job->ctl->text;
+    const char *const words[] = {"cat", HERITAGE_FILE, NULL};
+    const struct run run = {
+        .argv = words, .user = RUN_POSTGRES, .dir = job->plan.data_dir, .output = &text};
+
+    if (run_process(&run, err) != 0 ||
+        tree_json_parse(&job->ctl->tree, text.data, text.length, config, err) != STATUS_OK) {
+        return err->status;
+    }
+    return (*config)->kind == NODE_MAP ? STATUS_OK
+                                       : ERR(err, INVALID, "the configuration is no map");
+}
+
+static int write_settings(void *argument)
+{
+    static const char refusal[] =
+        "sh -c 'echo the node on which setup ran has the data, so start its daemon >&2; exit 1'";
+    struct setup *job = argument;
+    struct tree *tree = &job->ctl->tree;
+    struct node *bootstrap = tree_child_mutable(job->root, "bootstrap");
+    struct node *config = NULL;
+    struct err err;
+
+    (void)tree_remove(bootstrap, "initdb");
+    ctl_put_text(job->ctl, bootstrap, "method", SETUP_METHOD);
+    tree_put_path(tree, bootstrap, SETUP_METHOD ".command", tree_string(tree, refusal));
+    if (read_config(job, &config, &err) != STATUS_OK ||
+        heritage_merge(
+            tree, config, &job->choice, &job->plan, tree_child_mutable(bootstrap, "dcs"), &err) !=
+            STATUS_OK ||
+        settle_write(job->ctl, job->root, NULL, SETTLE_BESIDE, &err) != STATUS_OK) {
+        return ctl_error(
+            "%s. The data stay, and their configuration is in %s/" HERITAGE_FILE
+            ". Correct that file or the command, and run it again",
+            err.text, job->plan.data_dir);
+    }
+    (void)printf(
+        "The roles %s and replicator have new passwords, which are in the settings.\n%s",
+        job->plan.superuser,
+        job->plan.tls == NULL ? ""
+                              : "The certificate authority is new too. Give `" CTL_NAME
+                                " tls authority` to the clients.\n");
+    return CTL_OK;
+}
+
+static const struct operation_step backup_steps[] = {
+    {"fetch",   from_backup_fetch, from_backup_discard, OPERATION_WORK,  0},
+    {"inherit", write_settings,    NULL,                OPERATION_FINAL, 0},
+    {NULL,      NULL,              NULL,                OPERATION_FINAL, 0},
+};
+
+static const struct operation_step *steps(const void *job)
+{
+    (void)job;
+    return backup_steps;
+}
+
+static const struct operation_field fields[] = {
+    OPERATION_FIELD("request", CHARS, struct setup, request),
+    OPERATION_FIELD("superuser_password", TEXT, struct setup, plan.superuser_password),
+    OPERATION_FIELD("replication_password", TEXT, struct setup, plan.replication_password),
+    OPERATION_FIELD("data_dir", CHARS, struct setup, recovery.dir),
+    OPERATION_FIELD("bin_dir", TEXT, struct setup, recovery.programs),
+    OPERATION_FIELD("stanza", TEXT, struct setup, recovery.backup.stanza),
+    OPERATION_FIELD("directory", TEXT, struct setup, recovery.backup.directory),
+    OPERATION_FIELD("label", CHARS, struct setup, recovery.plan.label),
+    {.key = NULL},
+};
+
+static const struct operation_kind kind = {.name = "setup", .steps = steps, .fields = fields};
+
+int source_recall(struct setup *job)
+{
+    struct err err;
+
+    operation_init(&job->source, &kind, job->ctl, PLAN_STORE_DIR, job);
+    if (operation_recall(&job->source, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    /* With settings the data are the daemon's, and no later run may discard them. */
+    if (job->source.is_recalled &&
+        (file_exists(settle_path(job->ctl)) || this_node_was_member(PLAN_STORE_DIR))) {
+        job->source.is_recalled = false;
+        return job->choice.checks ? CTL_OK : operation_forget(&job->source);
+    }
+    return CTL_OK;
+}
+
+bool source_is_due(const struct setup *job)
+{
+    return job->choice.from_backup != NULL && job->choice.earlier == NULL;
+}
+
+int source_bring(struct setup *job)
+{
+    struct err err;
+
+    if (settle_make_dirs(job->ctl, job->root, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return job->source.is_recalled ? operation_go_on(&job->source) : operation_begin(&job->source);
+}
+
+int source_undo(struct setup *job)
+{
+    (void)printf(
+        "`setup%s` is unfinished. This deletes what it has put into %s, and into its "
+        "tablespaces.\n",
+        job->request, job->recovery.dir);
+    return job->choice.force || prompt_confirm("Are you sure that this machine is to begin anew?")
+               ? operation_undo(&job->source)
+               : CTL_FAILED;
+}

@@ -1,0 +1,268 @@
+"""A cluster begins with nothing but backups, by the commands of docs/from-backup.md."""
+
+import shutil
+import time
+
+import pytest
+import yaml
+
+import manual
+import net
+import repository as repositories
+import shipped
+from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for, wait_until_whole
+from host import POSTGRES_PROGRAMS
+from operation_driver import steps_of
+from test_tls import finish, succeed
+
+LOST, JOIN, COPY = map(manual.here, manual.lines(manual.page("from-backup")))
+NAMES = ("n1", "n2", "n3")
+HOME = "/var/lib/postgresql"
+SPACE = f"{HOME}/space"
+PUSH = "pgbackrest --stanza=ha --repo1-path=/srv/backup --pg1-path=$PWD archive-push %p"
+ROWS = "SELECT string_agg(n::text, ',' ORDER BY n) FROM t"
+SUBSCRIPTION = "SELECT subenabled, subslotname FROM pg_subscription"
+
+
+def as_postgres(machine, *words):
+    status, said = machine.run(*repositories.AS_POSTGRES, "env", f"HOME={HOME}", *map(str, words))
+    assert status == 0, said
+    return said.strip()
+
+
+def sql(machine, *statements, login="host=/run/postgresql"):
+    return as_postgres(machine, POSTGRES_PROGRAMS / "psql", "-XAtq", "-vON_ERROR_STOP=1", login,
+                       *(f"-c{each}" for each in statements))
+
+
+def config(machine):
+    return yaml.safe_load(succeed(machine, "pgbatonctl show-config"))
+
+
+def files(folder):
+    return {path: path.is_file() and path.read_bytes() for path in folder.rglob("*")}
+
+
+def await_primary(machine):
+    wait_for(lambda: ("Leader", "running") in [
+        (row["Role"], row["State"]) for row in members(machine).values()], "primary")
+
+
+def refuse(machine, line, reason, stdin=""):
+    status, said = machine.run(*line.split(), stdin=stdin)
+    assert status == 1 and reason in said, said
+    assert not (machine.root / SETTINGS).exists()
+
+
+class World:
+    """The machine `old` had a cluster with the rows 1 to 3. Only its backups are left."""
+
+    def __init__(self, machines):
+        self.machines = machines
+        old = self.renew("old")
+        self.repository = repositories.Repository(old.root.parent / "repository", "ha")
+        succeed(old, f"pgbatonctl setup old={net.SUBNET}5 --tls --mode quorum --backup /srv/backup")
+        await_primary(old)
+        wait_for(self.repository.labels, "first backup")
+        succeed(old, "pgbatonctl edit-config --force -s ttl=7 -s auto_backup.keep=1 -p work_mem=5MB"
+                     " -s slots.feed.type=physical -p shared_buffers=300MB")
+        data = old.root / old.settings()["postgresql"]["data_dir"][1:]
+        wait_for(lambda: "300MB" in (data / "patroni.dynamic.json").read_text(), "stored copy")
+        (data / "conf.d").mkdir()
+        (data / "conf.d/own.conf").write_text(
+            f"Lock_Timeout 9min # Why not.\nmy.word = 'it''s'\narchive_command = '{PUSH}'\n")
+        with (data / "postgresql.base.conf").open("a") as base:
+            base.write("include_dir 'conf.d'\n")
+        sql(old, f"CREATE TABLESPACE space LOCATION '{SPACE}'",
+            "CREATE TABLE t TABLESPACE space AS SELECT 1 AS n",
+            "CREATE ROLE app LOGIN PASSWORD 'app'",
+            "CREATE SUBSCRIPTION sub CONNECTION 'host=/none' PUBLICATION p WITH (connect = false)",
+            "ALTER SUBSCRIPTION sub ENABLE", "ALTER SYSTEM SET temp_buffers = '9MB'",
+            "ALTER SYSTEM SET archive_mode = on", f"ALTER SYSTEM SET archive_command = '{PUSH}'")
+        wait_for(lambda: old.run("pgbatonctl", "backup", "now")[0] == 0, "second backup")
+        self.segment = self.write(old, 2)
+        stop = self.repository.backups()[-1]["timestamp"]["stop"]
+        wait_for(lambda: time.time() > stop + 1, "time that the backup reaches")
+        self.moment = sql(old, "SELECT now()").replace(" ", "T")
+        self.write(old, 3)
+        old.cut_power()
+
+    def write(self, machine, row):
+        segment = sql(machine, f"INSERT INTO t VALUES ({row})",
+                      "SELECT pg_walfile_name(pg_switch_wal() - 1)")
+        wait_for(lambda: self.repository.has(segment), "segment in the archive")
+        return segment
+
+    def renew(self, name):
+        machine = self.machines[name] = self.machines[name].lose()
+        for burnt in machine.root.parent.glob("*.burnt"):
+            shutil.rmtree(burnt)
+        shipped.prepare_machine(machine)
+        as_postgres(machine, "mkdir", SPACE)
+        return machine
+
+
+@pytest.fixture(name="world", scope="module")
+def world_with_backups():
+    repositories.skip_unless_it_knows_postgresql()
+    with empty_machines([*NAMES, "s1", "old"]) as machines:
+        yield World(machines)
+
+
+def assert_parameters(machine):
+    names = ("work_mem", "temp_buffers", "lock_timeout", "my.word", "shared_buffers")
+    assert sql(machine, *(f"SHOW {name}" for name in names)).split() == [
+        "5MB", "9MB", "9min", "it's", "128MB"]
+
+
+def test_bad_input_is_named_and_a_check_changes_nothing(world):
+    machine = world.renew("n1")
+    before = files(machine.root), files(world.repository.path)
+    for line, reason in (
+        (LOST.replace("--lost", ""), "either --lost"),
+        (f"{LOST} --copy", "either --lost"),
+        (LOST.replace("--lost", "--copy"), "a name of its own"),
+        (f"{LOST} --stanza other", 'no stanza "other"'),
+        (f"{LOST} --postgresql 12", "the backup is one of PostgreSQL"),
+        (f"{LOST} --to 2001-01-01T00:00Z", "do not reach back"),
+        (f"{LOST} --timeline x", "give a number"),
+        (f"{LOST} --timeline 9", "timeline 9"),
+        (f"{LOST} --data-dir /etc", "has files already"),
+        (f"{LOST} --data-dir data", "begins with /"),
+    ):
+        refuse(machine, f"{line} --check", reason)
+    refuse(machine, LOST.replace("--from-backup", "--backup"), "only together with --from-backup")
+    refuse(machine, LOST, "WAL last arrived in the stanza ha at 2", stdin="n\n")
+    assert "nothing was changed" in succeed(machine, f"{LOST} --check")
+    assert (files(machine.root), files(world.repository.path)) == before
+
+    [segment] = world.repository.path.glob(f"archive/*/*/*/{world.segment}-*")
+    away = segment.rename(machine.root / "segment")
+    try:
+        refuse(machine, f"{LOST} --check", f"a gap begins with the segment {world.segment}")
+    finally:
+        away.rename(segment)
+    succeed(machine, f"mount -t tmpfs -o size=8m tmpfs {HOME}")
+    refuse(machine, f"{LOST} --check", f'a tablespace in "{SPACE}"')
+    as_postgres(machine, "mkdir", SPACE)
+    refuse(machine, f"{LOST} --check", "has room for 8 MB")
+
+
+def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
+    machine = world.renew("s1")
+    before = files(world.repository.path)
+    line = f"{COPY} --to {world.moment} --ttl 9"
+    refuse(machine, line.replace("--tls", ""), "so add --tls")
+    refuse(machine, COPY, "is unfinished here")
+    assert "Restoring the backup" not in succeed(machine, line)
+    await_primary(machine)
+    assert sql(machine, ROWS, SUBSCRIPTION, "SHOW archive_mode").split() == ["1,2", "f|", "off"]
+    assert sql(machine, "SELECT name FROM pg_file_settings WHERE setting ~ 'pgbackrest'") == ""
+    assert_parameters(machine)
+    assert not {"slots", "auto_backup"} & set(config(machine)) and config(machine)["ttl"] == 9
+    status, said = machine.run(*COPY.split())
+    assert status == 1 and "is not what this command asks for" in said, said
+    sql(machine, "INSERT INTO t VALUES (9)", "SELECT pg_switch_wal()")
+    succeed(machine, "pgbatonctl setup --undo --force")
+    assert files(world.repository.path) == before
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("step", steps_of("cli/setup/source.c", "backup_steps"))
+@pytest.mark.parametrize("goes_on", [True, False])
+def test_a_killed_run_goes_on_or_back_with_a_read_only_repository(world, step, goes_on):
+    machine = world.renew("s1")
+    succeed(machine, "mount -o remount,bind,ro /srv/backup")
+    status, said = machine.run("env", f"PGBATONCTL_KILL_AT=after:{step}", *COPY.split())
+    assert status == 1 and "has ended half way" in said, said
+    machine.cut_power()
+    machine.boot()
+    shipped.prepare_machine(machine)
+    if goes_on:
+        succeed(machine, COPY)
+        await_primary(machine)
+        assert sql(machine, ROWS) == "1,2,3"
+    else:
+        succeed(machine, "pgbatonctl setup --undo --force")
+        assert not list(machine.root.glob(f"{HOME[1:]}/*/staging/*"))
+        assert not (machine.root / SETTINGS).exists()
+    assert not (machine.root / "var/lib/pgbaton/setup.json").exists()
+    machine.cut_power()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_files", [True, False])
+def test_an_encrypted_backup_of_one_server_with_another_superuser(world, has_files):
+    """Without `has_files` the configuration lies elsewhere, as on Debian."""
+    def equip(name, key):
+        machine = world.renew(name)
+        with (machine.root / "etc/pgbackrest.conf").open("a") as file:
+            file.write(f"repo1-path=/srv/backup/{has_files}\nrepo1-cipher-type=aes-256-cbc\n"
+                       f"repo1-cipher-pass={key}\n")
+        return machine
+
+    tool = f"pgbackrest --stanza=ha --pg1-path={HOME}/main"
+    as_postgres(equip("old", "right"), "sh", "-ec", f"""
+        PATH={POSTGRES_PROGRAMS}:$PATH; export PGUSER=boss PGDATABASE=postgres; cd
+        initdb -N -U boss -A trust main
+        printf '%s\\n' archive_mode=on "archive_command='{tool} archive-push %p'" \
+            max_prepared_transactions=3 work_mem=6MB "data_directory='{HOME}/main'" \
+            >>main/postgresql.conf
+        {"ln -s main etc" if has_files else "mkdir etc; mv main/postgresql.conf main/pg_*.conf etc"}
+        pg_ctl -D etc -l log start
+        psql -c 'CREATE TABLE t AS SELECT 1 AS n' -c "BEGIN; PREPARE TRANSACTION 'open'"
+        psql -c "CREATE EXTENSION hstore; UPDATE pg_extension SET extname = 'rare'
+                 WHERE extname = 'hstore'"
+        {tool} stanza-create; {tool} --start-fast backup; pg_ctl -D main stop""")
+    line = COPY.replace("/srv/backup", "pgbackrest.conf")
+    refuse(equip("s1", "wrong"), f"{line} --check", "and repo1-cipher-pass")
+    machine = equip("s1", "right")
+    refuse(machine, line, "--superuser")
+    assert 'the extension "rare"' in succeed(machine, f"{line} --superuser boss")
+    await_primary(machine)
+    password = machine.settings()["postgresql"]["authentication"]["superuser"]["password"]
+    assert sql(machine, ROWS, "SELECT gid FROM pg_prepared_xacts", "SHOW work_mem",
+               login=f"host={net.SUBNET}4 user=boss password={password} dbname=postgres"
+               ).split() == ["1", "open", "6MB" if has_files else "4MB"]
+    machine.cut_power()
+
+
+@pytest.mark.long
+def test_a_lost_cluster_comes_back_and_survives_a_failover_and_a_second_loss(world):
+    nodes = [world.renew(name) for name in NAMES]
+    labels = world.repository.labels()
+    setup = nodes[0].popen(*LOST.split())
+    setup.stdin.write("y\n")
+    setup.stdin.flush()
+    code = read_code(setup)
+    wait_for(lambda: "cluster" in (nodes[0].log() or ""), "daemon")
+    succeed(nodes[0], "systemctl stop pgbaton")
+    for node in nodes[1:]:
+        succeed(node, JOIN, f"{code}\n")
+    finish(setup)
+    wait_for(lambda: any("so start its daemon" in (node.log() or "") for node in nodes[1:]),
+             "refusal to begin without the data")
+    assert "has its settings already" in succeed(nodes[0], LOST)
+
+    primary, *replicas = wait_until_whole(nodes)
+    for node in nodes:
+        assert sql(node, ROWS, SUBSCRIPTION).split() == ["1,2,3", "t|sub"]
+        assert_parameters(node)
+    assert sql(primary, "SELECT user",
+               login=f"host={shipped.VIP} user=app password=app dbname=postgres") == "app"
+    kept = config(primary)
+    assert (kept["ttl"], kept["auto_backup"]["keep"], list(kept["slots"])) == (7, 1, ["feed"])
+    wait_for(lambda: primary.run("pgbatonctl", "backup", "now", "--full")[0] == 0, "full backup")
+    assert set(labels) < set(world.repository.labels())
+
+    primary.cut_power()
+    [primary] = wait_for(lambda: [node for node in replicas if sql(
+        node, "SELECT pg_is_in_recovery()") == "f"], "failover")
+    world.write(primary, 4)
+    for node in replicas:
+        node.cut_power()
+    for options, rows in (("", "1,2,3,4"), (f"--to {world.moment}", "1,2")):
+        machine = world.renew("s1")
+        succeed(machine, f"{COPY} {options}")
+        await_primary(machine)
+        assert sql(machine, ROWS) == rows
