@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/status.h"
-#include "pgctl/sql/sql_setting.h"
+#include "pgctl/sql/login.h"
 
 enum query_role {
     QUERY_ANY,

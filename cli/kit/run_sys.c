@@ -91,8 +91,8 @@ static int be_child(const struct run *run, int output, int errors, struct shared
     if (prepare(run, output, errors != -1 ? errors : output, &shared->err) != STATUS_OK) {
         return EXIT_FAILURE;
     }
-    if (run->argv != NULL) {
-        (void)execvp(run->argv[0], argv.taken);
+    if (argv.taken != NULL) {
+        (void)execvp(argv.taken[0], argv.taken);
         return NOT_RUN;
     }
     status = run->work(run->argument);

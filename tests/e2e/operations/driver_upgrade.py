@@ -19,7 +19,7 @@ COMMENT = "# Ask the storage team before you change this file.\n"
 
 
 class Upgrade(Driver):
-    """Each node is given --code-file. The cluster serves the next case too, until it is upgraded."""
+    """Each node gets --code-file. The cluster serves the next case too, until it is upgraded."""
 
     names: tuple[str, ...] = ("n1", "n2")
 

@@ -1,4 +1,4 @@
-"""What test_killed.py needs to know of an operation. Each driver_*.py has subclasses of `Driver`."""
+"""What test_killed.py must know of an operation. Each driver_*.py has subclasses of `Driver`."""
 
 import abc
 import contextlib
@@ -14,7 +14,7 @@ def steps_of(source: str, table: str) -> tuple[str, ...]:
 
 
 class Driver(contextlib.ExitStack, abc.ABC):
-    """Enters its lab with `enter_context()`. All cases share one driver, until one of them fails."""
+    """Enters its lab with `enter_context()`. All cases share one driver, until one fails."""
 
     steps: tuple[str, ...] = ()
     ways: tuple[str, ...] = ("on", "back")
