@@ -25,6 +25,13 @@ bool member_flag(const struct node *member, const char *key)
     return node_bool(tree_child(member, key), &value) && value;
 }
 
+const struct node *member_first(const struct node *member, const char *key)
+{
+    const struct node *list = tree_child(member, key);
+
+    return list == NULL || list->kind != NODE_LIST ? NULL : list->first;
+}
+
 bool member_is_leader(const struct node *member)
 {
     const char *role = member_field(member, "role");
@@ -48,8 +55,7 @@ bool member_is_well(const struct node *member)
 
 const struct node *member_find_leader(const struct node *cluster)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *member = members == NULL ? NULL : members->first;
+    const struct node *member = member_first(cluster, "members");
 
     while (member != NULL && !member_is_leader(member)) {
         member = member->next;
@@ -59,8 +65,7 @@ const struct node *member_find_leader(const struct node *cluster)
 
 const struct node *member_find(const struct node *cluster, const char *name)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *member = members == NULL ? NULL : members->first;
+    const struct node *member = member_first(cluster, "members");
 
     while (member != NULL && !text_equal(member_field(member, "name"), name)) {
         member = member->next;

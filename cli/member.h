@@ -17,6 +17,9 @@ const char *member_field(const struct node *member, const char *key);
 uint64_t member_number(const struct node *member, const char *key);
 bool member_flag(const struct node *member, const char *key);
 
+/* The first item of the list under this key. NULL if there is no list, or it is empty. */
+const struct node *member_first(const struct node *member, const char *key);
+
 /* True if the member has the role of a node that holds the lease. */
 bool member_is_leader(const struct node *member);
 

@@ -14,14 +14,6 @@ static enum finding_level read_level(const char *name)
                                                                  : FINDING_WARNING;
 }
 
-static void flatten(struct finding *one)
-{
-    text_flatten(one->name);
-    text_flatten(one->subject);
-    text_flatten(one->text);
-    text_flatten(one->remedy);
-}
-
 /* The row of this code. That of a newer version has no traits, and the usual joint. */
 static struct finding find_row(const char *name)
 {
@@ -53,7 +45,6 @@ static void read_item(const struct node *item, struct finding *finding)
     COPY(one.subject, "subject");
     COPY(one.text, "text");
     COPY(one.remedy, "remedy");
-    flatten(&one);
     *finding = one;
 }
 
@@ -70,20 +61,12 @@ static void read_problem(const struct node *item, bool is_member, struct finding
                 : is_member && member_is_well(item) && one.code != FINDING_OLDER_COMMITS_WAIT
                     ? FINDING_WARNING
                     : FINDING_WRONG;
-    flatten(&one);
     findings_put(found, &one);
-}
-
-static const struct node *first_item(const struct node *cluster)
-{
-    const struct node *list = tree_child(cluster, "findings");
-
-    return list == NULL || list->kind != NODE_LIST ? NULL : list->first;
 }
 
 const struct node *told_next(const struct node *cluster, const char *name, const struct node *item)
 {
-    item = item == NULL ? first_item(cluster) : item->next;
+    item = item == NULL ? member_first(cluster, "findings") : item->next;
     while (item != NULL && !text_equal(member_field(item, "member"), name)) {
         item = item->next;
     }
@@ -157,9 +140,10 @@ static void add_codes(
 {
     const size_t length = out->length;
 
-    for (const struct node *item = first_item(cluster); item != NULL; item = item->next) {
+    for (const struct node *item = member_first(cluster, "findings"); item != NULL;
+         item = item->next) {
         const char *code = member_field(item, "code");
-        const struct node *first = first_item(cluster);
+        const struct node *first = member_first(cluster, "findings");
 
         while (first != item &&
                !(is_wanted(first, name) && text_equal(member_field(first, "code"), code))) {
@@ -184,8 +168,7 @@ void told_add_notes(const struct node *cluster, struct text *out)
 
 bool told_anywhere(const struct node *cluster, enum finding_code code)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *at = members == NULL ? NULL : members->first;
+    const struct node *at = member_first(cluster, "members");
 
     while (at != NULL && !told_has(cluster, at, code)) {
         at = at->next;
@@ -195,9 +178,7 @@ bool told_anywhere(const struct node *cluster, enum finding_code code)
 
 bool told_operation(const struct node *cluster, struct finding *one)
 {
-    const struct node *list = tree_child(cluster, "outlook");
-
-    for (const struct node *at = list == NULL ? NULL : list->first; at != NULL; at = at->next) {
+    for (const struct node *at = member_first(cluster, "outlook"); at != NULL; at = at->next) {
         read_item(at, one);
         if (one->code == FINDING_OPERATION_UNFINISHED) {
             return true;

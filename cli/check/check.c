@@ -64,7 +64,6 @@ static void put(struct check *check, struct node *row, const char *key, const ch
 
     if (row != NULL && text[0] != '\0') {
         text_copy_short(line, sizeof line, text);
-        text_flatten(line); /* Users choose the names of databases. */
         tree_put(check->tree, row, key, tree_string(check->tree, line));
     }
 }
@@ -86,12 +85,10 @@ static struct node *add_row(struct check *check, const char *what, const char *m
 void check_ok(struct check *check, const char *what, const char *member, const char *format, ...)
 {
     char line[LINE_SIZE];
-    struct text text;
     va_list args;
 
-    text_init(&text, line, sizeof line);
     va_start(args, format);
-    text_addv(&text, format, args);
+    text_printv(line, sizeof line, format, args);
     va_end(args);
     put(check, add_row(check, what, member), "Text", line);
 }

@@ -57,8 +57,7 @@ static void check_primary(struct check *check, const struct node *cluster)
 /* Without a forecast: no node is primary, or the node that was asked has an older version. */
 static void check_failover(struct check *check, const struct node *cluster)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *member = members == NULL ? NULL : members->first;
+    const struct node *member = member_first(cluster, "members");
     char names[FINDING_TEXT_SIZE];
     char reasons[FINDING_TEXT_SIZE];
     struct text can;
@@ -106,8 +105,7 @@ static const struct node *any_state(const struct check_member members[], uint32_
 
 static uint32_t count_votes(const struct check_member members[], uint32_t count)
 {
-    const struct node *list = tree_child(any_state(members, count), "members");
-    const struct node *member = list == NULL ? NULL : list->first;
+    const struct node *member = member_first(any_state(members, count), "members");
     uint32_t votes = 0;
 
     for (; member != NULL; member = member->next) {
@@ -119,8 +117,7 @@ static uint32_t count_votes(const struct check_member members[], uint32_t count)
 /* Members with a vote, or without one, whose daemon does not answer. */
 static uint32_t count_lost(const struct check_member members[], uint32_t count, bool has_vote)
 {
-    const struct node *list = tree_child(any_state(members, count), "members");
-    const struct node *member = list == NULL ? NULL : list->first;
+    const struct node *member = member_first(any_state(members, count), "members");
     uint32_t lost = 0;
 
     for (; member != NULL; member = member->next) {
@@ -161,8 +158,7 @@ static void check_votes(struct check *check, const struct check_member members[]
 
 static bool has_synchronous(const struct node *cluster)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *member = members == NULL ? NULL : members->first;
+    const struct node *member = member_first(cluster, "members");
 
     for (; member != NULL; member = member->next) {
         if (strstr(member_field(member, "role"), "_standby") != NULL) {
@@ -453,7 +449,7 @@ void check_cluster(
         check_find(check, "pause", "", FINDING_CLUSTER_PAUSED);
     }
     check_names(check, members, count);
-    if (check_has_members(cluster)) {
+    if (member_first(cluster, "members") != NULL) {
         /* While a problem keeps all nodes from leading, its line says what to do. */
         if (!check_forecast(check, cluster) && member_field(cluster, "problem")[0] == '\0') {
             check_failover(check, cluster);
@@ -495,13 +491,13 @@ void check_own_name(
 static bool names_server(const char *text, const struct node *member)
 {
     char address[300];
-    struct text out;
 
     if (member_field(member, "host")[0] == '\0') {
         return false;
     }
-    text_init(&out, address, sizeof address);
-    text_addf(&out, "%s:%s", member_field(member, "host"), member_field(member, "port"));
+    text_print(
+        address, sizeof address, "%s:%s", member_field(member, "host"),
+        member_field(member, "port"));
     for (const char *at = strstr(text, address); at != NULL; at = strstr(at + 1, address)) {
         const char before = at == text ? ' ' : at[-1];
         const char after = at[strlen(address)];
@@ -529,8 +525,7 @@ static bool asks_for_primary(const char *text)
 
 void check_proxy_file(struct check *check, const struct node *cluster, const char *text)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *first = members == NULL ? NULL : members->first;
+    const struct node *first = member_first(cluster, "members");
     bool names_any = false;
     bool names_all = true;
 

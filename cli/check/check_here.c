@@ -165,14 +165,6 @@ static void check_programs(struct check *check, const struct here *here)
     }
 }
 
-static void check_first_database(struct check *check, const struct here *here)
-{
-    for (uint32_t i = 0; i < here->complaint_count; i++) {
-        check_find(
-            check, "parameters", "", FINDING_FIRST_START_WOULD_FAIL, here->complaints[i].text);
-    }
-}
-
 void check_here(struct check *check, const struct here *here)
 {
     for (uint32_t i = 0; i < here->port_count; i++) {
@@ -190,8 +182,9 @@ void check_here(struct check *check, const struct here *here)
     if (!here->is_witness) {
         check_data_dir(check, here);
         check_programs(check, here);
-        if (here->data_major == 0) {
-            check_first_database(check, here);
+        for (uint32_t i = 0; i < here->complaint_count && here->data_major == 0; i++) {
+            check_find(
+                check, "parameters", "", FINDING_FIRST_START_WOULD_FAIL, here->complaints[i].text);
         }
     }
 }

@@ -4,10 +4,8 @@
 
 #define GIB ((double)(UINT64_C(1) << 30))
 
-static void read_disks(const struct node *list, struct machine *machine)
+static void read_disks(const struct node *item, struct machine *machine)
 {
-    const struct node *item = list == NULL ? NULL : list->first;
-
     for (; item != NULL && machine->disk_count < MACHINE_DISKS_MAX; item = item->next) {
         struct machine_disk *disk = &machine->disks[machine->disk_count++];
 
@@ -18,10 +16,8 @@ static void read_disks(const struct node *list, struct machine *machine)
     }
 }
 
-static void read_certificates(const struct node *list, struct machine *machine)
+static void read_certificates(const struct node *item, struct machine *machine)
 {
-    const struct node *item = list == NULL ? NULL : list->first;
-
     for (; item != NULL && machine->certificate_count < MACHINE_CERTIFICATES_MAX;
          item = item->next) {
         struct machine_certificate *found = &machine->certificates[machine->certificate_count++];
@@ -44,14 +40,11 @@ static enum machine_watchdog read_watchdog(const char *name)
 void check_read_machine(const struct node *map, struct machine *machine)
 {
     *machine = (struct machine){.is_known = map != NULL && map->kind == NODE_MAP};
-    if (!machine->is_known) {
-        return;
-    }
     machine->is_clock_kept = member_flag(map, "clock_kept");
     text_copy_cut(machine->libc, sizeof machine->libc, member_field(map, "libc"));
     machine->watchdog = read_watchdog(member_field(map, "watchdog"));
-    read_disks(tree_child(map, "disks"), machine);
-    read_certificates(tree_child(map, "certificates"), machine);
+    read_disks(member_first(map, "disks"), machine);
+    read_certificates(member_first(map, "certificates"), machine);
 }
 
 void check_machine(

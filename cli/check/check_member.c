@@ -8,13 +8,6 @@
 /* A commit of the Raft store is one sync of the disk. */
 #define SLOW_COMMIT_MS 200
 
-bool check_has_members(const struct node *cluster)
-{
-    const struct node *members = tree_child(cluster, "members");
-
-    return members != NULL && members->count > 0;
-}
-
 void check_told(struct check *check, const struct node *cluster, const struct node *entry)
 {
     /* A member that is not at work is wrong, whatever its worst finding is. */
@@ -144,7 +137,7 @@ static bool is_left_out(const struct check_member *member)
 static void check_stranger(
     struct check *check, const struct node *cluster, const struct check_member *member)
 {
-    if (check_has_members(cluster)) {
+    if (member_first(cluster, "members") != NULL) {
         check_find(
             check, "member", member->name,
             is_left_out(member) ? FINDING_MEMBER_REMOVED : FINDING_NOT_A_MEMBER);

@@ -23,9 +23,6 @@ struct check_member {
     long replica_code;
 };
 
-/* False while the nodes are still looking for each other. */
-bool check_has_members(const struct node *cluster);
-
 /* Adds the findings that `cluster` tells of a member, or of the cluster as a whole if `entry` is
  * NULL. */
 void check_told(struct check *check, const struct node *cluster, const struct node *entry);

@@ -41,9 +41,7 @@ bool check_forecast(struct check *check, const struct node *cluster)
 
 void check_losses(struct check *check, const struct node *cluster)
 {
-    const struct node *losses = tree_child(cluster, "losses");
-
-    for (const struct node *loss = losses == NULL ? NULL : losses->first; loss != NULL;
+    for (const struct node *loss = member_first(cluster, "losses"); loss != NULL;
          loss = loss->next) {
         check_find(
             check, "loss", member_field(loss, "node"), FINDING_LOSS_UNACKNOWLEDGED,

@@ -10,19 +10,14 @@
 
 #define TEXT_SIZE 1024
 
-static const struct node *first_of(const struct node *list)
-{
-    return list == NULL || list->kind != NODE_LIST ? NULL : list->first;
-}
-
-static void check_all_have_one(struct check *check, const struct node *members)
+static void check_all_have_one(struct check *check, const struct node *cluster)
 {
     struct layout_value sites[NODES_MAX];
     struct findings found = {0};
     struct finding one;
     uint32_t count = 0;
 
-    for (const struct node *at = first_of(members); at != NULL && count < NODES_MAX;
+    for (const struct node *at = member_first(cluster, "members"); at != NULL && count < NODES_MAX;
          at = at->next) {
         sites[count].member = member_field(at, "name");
         text_copy_cut(sites[count++].text, sizeof sites[0].text, member_field(at, "site"));
@@ -79,8 +74,8 @@ void check_sites(struct check *check, const struct node *cluster)
 {
     const struct node *forecast = tree_child(cluster, "forecast");
 
-    check_all_have_one(check, tree_child(cluster, "members"));
-    for (const struct node *site = first_of(tree_child(forecast, "sites")); site != NULL;
+    check_all_have_one(check, cluster);
+    for (const struct node *site = member_first(forecast, "sites"); site != NULL;
          site = site->next) {
         check_site(check, site, member_number(forecast, "votes"));
     }

@@ -5,10 +5,7 @@
 
 static bool has_ring(const struct node *guard, const char *name)
 {
-    const struct node *rings = tree_child(guard, "rings");
-
-    for (const struct node *ring = rings == NULL ? NULL : rings->first; ring != NULL;
-         ring = ring->next) {
+    for (const struct node *ring = member_first(guard, "rings"); ring != NULL; ring = ring->next) {
         if (text_equal(node_text(ring), name)) {
             return true;
         }

@@ -93,8 +93,7 @@ static void ask_members(struct look *look, const struct node *cluster)
 
 static bool is_member_url(const struct node *cluster, const char *url)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *entry = members == NULL ? NULL : members->first;
+    const struct node *entry = member_first(cluster, "members");
     char base[NODES_URL_SIZE];
 
     while (entry != NULL && !(nodes_base(member_field(entry, "api_url"), "http", "8008", base) &&
@@ -262,11 +261,9 @@ static void look_at_own_name(struct look *look, const struct conf *conf)
 {
     const struct conf_address *own = &conf->raft.self_addr;
     char address[CONF_ADDRESS_TEXT_SIZE];
-    struct text text;
 
     /* As the nodes tell theirs. */
-    text_init(&text, address, sizeof address);
-    text_addf(&text, "%s:%u", own->host, (unsigned)own->port);
+    text_print(address, sizeof address, "%s:%u", own->host, (unsigned)own->port);
     if (conf->name != NULL) {
         check_own_name(&look->check, conf->name, address, look->members, look->member_count);
     }

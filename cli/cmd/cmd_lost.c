@@ -15,9 +15,7 @@
 static void add_told(
     struct ctl *ctl, const struct node *events, const char *name, struct node *rows)
 {
-    const struct node *reports = tree_child(events, "reports");
-
-    for (const struct node *report = reports == NULL ? NULL : reports->first;
+    for (const struct node *report = member_first(events, "reports");
          report != NULL && rows != NULL; report = report->next) {
         if (text_equal(member_field(report, "member"), name)) {
             tree_append(rows, tree_copy(&ctl->tree, report));
@@ -29,8 +27,7 @@ static void add_told(
 static bool collect(
     struct ctl *ctl, const struct node *cluster, const struct node *events, struct node *rows)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *member = members == NULL ? NULL : members->first;
+    const struct node *member = member_first(cluster, "members");
     bool all = true;
 
     for (; member != NULL; member = member->next) {
@@ -68,10 +65,9 @@ static bool has_report_of(const struct node *rows, const struct node *loss)
  * "nothing was lost". */
 static bool is_complete(const struct node *events, const struct node *rows)
 {
-    const struct node *losses = tree_child(events, "losses");
     bool complete = true;
 
-    for (const struct node *loss = losses == NULL ? NULL : losses->first; loss != NULL;
+    for (const struct node *loss = member_first(events, "losses"); loss != NULL;
          loss = loss->next) {
         if (text_equal(member_field(loss, "state"), "possible") && !has_report_of(rows, loss)) {
             (void)ctl_error(

@@ -58,9 +58,6 @@ static bool add_to_row(
     struct node *alone = tree_map(tree);
     struct node *members = tree_list(tree);
 
-    if (alone == NULL || members == NULL) {
-        return false;
-    }
     tree_append(members, tree_copy(tree, member));
     tree_put(tree, alone, "members", members);
     if (obstacle[0] != '\0') {
@@ -75,8 +72,7 @@ static void put_findings(
 {
     struct node *list = tree_list(tree);
 
-    for (const struct node *item = NULL;
-         list != NULL && (item = told_next(cluster, name, item)) != NULL;) {
+    for (const struct node *item = NULL; (item = told_next(cluster, name, item)) != NULL;) {
         tree_append(list, tree_copy(tree, item));
     }
     if (list != NULL && list->count > 0) {

@@ -178,23 +178,32 @@ static void put(
     }
 }
 
+PRINTF(4, 5)
+static void put_printed(
+    struct tree *tree, struct node *row, const char *key, const char *format, ...)
+{
+    char cell[CELL_SIZE];
+    struct text text;
+    va_list args;
+
+    text_init(&text, cell, sizeof cell);
+    va_start(args, format);
+    text_addv(&text, format, args);
+    va_end(args);
+    put(tree, row, key, NODE_STRING, cell);
+}
+
 static void put_host(struct tree *tree, struct node *row, const struct node *member, bool with_port)
 {
     const char *host = member_field(member, "host");
-    char cell[CELL_SIZE];
-    struct text text;
 
-    text_init(&text, cell, sizeof cell);
     if (with_port && host[0] != '\0') {
-        const bool is_v6 = strchr(host, ':') != NULL;
-
-        text_addf(
-            &text, "%s%s%s:%s", is_v6 ? "[" : "", host, is_v6 ? "]" : "",
+        put_printed(
+            tree, row, "Host", strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host,
             member_field(member, "port"));
     } else {
-        text_add(&text, host);
+        put(tree, row, "Host", NODE_STRING, host);
     }
-    put(tree, row, "Host", NODE_STRING, cell);
 }
 
 /* Bytes become whole megabytes. The long tables show "unknown" as the position, not as the lag. */
@@ -204,16 +213,12 @@ static void put_lag(
 {
     const struct node *lag = tree_child(member, field);
     char cell[32];
-    struct text text;
-    int64_t bytes;
 
-    if (lag == NULL || lag->kind != NODE_INT) {
-        return;
+    if (lag != NULL && lag->kind == NODE_INT) {
+        text_print(
+            cell, sizeof cell, "%lld", (strtoll(lag->text, NULL, 10) + (1 << 19)) / (1 << 20));
+        put(tree, row, key, NODE_INT, cell);
     }
-    bytes = strtoll(lag->text, NULL, 10);
-    text_init(&text, cell, sizeof cell);
-    text_addf(&text, "%" PRId64, (bytes + (1 << 19)) / (1 << 20));
-    put(tree, row, key, NODE_INT, cell);
 }
 
 /* "max_connections: 100->200" for each parameter that waits for a restart. */
@@ -255,21 +260,6 @@ static void put_reason(
     }
 }
 
-static void put_scheduled_restart(struct tree *tree, struct node *row, const struct node *member)
-{
-    const struct node *restart = tree_child(member, "scheduled_restart");
-    const char *version = member_field(restart, "postgres_version");
-    char cell[CELL_SIZE];
-    struct text text;
-
-    text_init(&text, cell, sizeof cell);
-    text_add(&text, member_field(restart, "schedule"));
-    if (version[0] != '\0') {
-        text_addf(&text, " if version < %s", version);
-    }
-    put(tree, row, "Scheduled restart", NODE_STRING, cell);
-}
-
 /* The guard's rings that a member reported, in a list or as one text. */
 static void put_rings(struct tree *tree, struct node *row, const struct node *member)
 {
@@ -294,13 +284,16 @@ static void put_extras(
     struct tree *tree, struct node *row, const struct node *member, enum rows_form form)
 {
     const struct node *tags = tree_child(member, "tags");
-    bool pending = false;
+    const struct node *restart = tree_child(member, "scheduled_restart");
+    const char *version = member_field(restart, "postgres_version");
 
-    if (node_bool(tree_child(member, "pending_restart"), &pending) && pending) {
+    if (member_flag(member, "pending_restart")) {
         put(tree, row, "Pending restart", NODE_STRING, "*");
     }
     put_reason(tree, row, member, form);
-    put_scheduled_restart(tree, row, member);
+    put_printed(
+        tree, row, "Scheduled restart", "%s%s%s", member_field(restart, "schedule"),
+        version[0] == '\0' ? "" : " if version < ", version);
     if (tags != NULL && tags->kind == NODE_MAP && tags->count > 0) {
         tree_put(tree, row, "Tags", tree_copy(tree, tags));
     }
@@ -308,19 +301,6 @@ static void put_extras(
 }
 
 /* Levels below the leader: 0 is a member without mark, 1 is "+ name". */
-static void put_name(struct tree *tree, struct node *row, const struct node *member, uint32_t level)
-{
-    char cell[CELL_SIZE];
-    struct text text;
-
-    text_init(&text, cell, sizeof cell);
-    for (uint32_t i = 1; i < level; i++) {
-        text_add(&text, "  ");
-    }
-    text_addf(&text, "%s%s", level > 0 ? "+ " : "", member_field(member, "name"));
-    put(tree, row, "Member", NODE_STRING, cell);
-}
-
 static struct node *member_row(
     struct tree *tree, const struct node *cluster, const struct node *member, uint32_t level,
     enum rows_form form)
@@ -329,14 +309,13 @@ static struct node *member_row(
     char role[CELL_SIZE];
     struct text text;
 
-    if (row == NULL) {
-        return NULL;
-    }
     text_init(&text, role, sizeof role);
     add_role(member_field(member, "role"), &text);
 
     put(tree, row, "Cluster", NODE_STRING, member_field(cluster, "scope"));
-    put_name(tree, row, member, level);
+    put_printed(
+        tree, row, "Member", "%*s%s", (int)(2 * level), level > 0 ? "+ " : "",
+        member_field(member, "name"));
     put_host(tree, row, member, ports_matter(member->parent));
     put(tree, row, "Site", NODE_STRING, member_field(member, "site"));
     put(tree, row, "Role", NODE_STRING, role);
@@ -403,19 +382,15 @@ struct node *rows_history(struct tree *tree, const struct node *history)
  * after its lease. */
 static const char *when_it_begins(const struct node *grant)
 {
-    bool flag = false;
-
-    if (node_bool(tree_child(grant, "fenced"), &flag) && flag) {
+    if (member_flag(grant, "fenced")) {
         return "old primary gone";
     }
-    return node_bool(tree_child(grant, "proven"), &flag) && flag ? "with the proof"
-                                                                 : "after the lease";
+    return member_flag(grant, "proven") ? "with the proof" : "after the lease";
 }
 
 struct node *rows_grants(struct tree *tree, const struct node *state)
 {
-    const struct node *grants = tree_child(state, "grants");
-    const struct node *grant = grants == NULL || grants->kind != NODE_LIST ? NULL : grants->first;
+    const struct node *grant = member_first(state, "grants");
     struct node *rows = tree_list(tree);
 
     for (; rows != NULL && grant != NULL; grant = grant->next) {
@@ -461,11 +436,11 @@ static bool any_row_has(const struct node *rows, const char *key)
     return false;
 }
 
-static void add_column(struct rows_layout *layout, const char *key, struct table_column column)
+static void add_column(struct rows_layout *layout, const struct column *column, const char *title)
 {
     ASSERT(layout->count < TABLE_COLUMNS_MAX);
-    layout->keys[layout->count] = key;
-    layout->columns[layout->count] = column;
+    layout->keys[layout->count] = column->key;
+    layout->columns[layout->count] = (struct table_column){title, column->align};
     layout->count++;
 }
 
@@ -501,7 +476,7 @@ void rows_members_layout(
             continue; /* The cluster's name is in the border. */
         }
         if (is_shown(column, rows, boxed && !extended, extended)) {
-            add_column(layout, column->key, (struct table_column){title, column->align});
+            add_column(layout, column, title);
         }
     }
 }
@@ -510,10 +485,7 @@ static void add_all(struct rows_layout *layout, const struct column columns[], s
 {
     layout->count = 0;
     for (size_t i = 0; i < count; i++) {
-        const struct column *column = &columns[i];
-
-        add_column(
-            layout, column->key, (struct table_column){column->title_in_table, column->align});
+        add_column(layout, &columns[i], columns[i].title_in_table);
     }
 }
 
@@ -683,7 +655,6 @@ static void add_member_lines(
     const char *suspension = member_field(member, "last_suspension");
     const char *replay = member_field(tree_child(member, "slow_replay"), "text");
     const char *restart_at = member_field(tree_child(member, "scheduled_restart"), "schedule");
-    bool pending = false;
 
     told_add_lines(cluster, member, out);
     if (problem[0] == '\0' && progress[0] != '\0') {
@@ -698,7 +669,7 @@ static void add_member_lines(
     if (suspension[0] != '\0') {
         text_addf(out, " %s: %s\n", name, suspension);
     }
-    if (node_bool(tree_child(member, "pending_restart"), &pending) && pending) {
+    if (member_flag(member, "pending_restart")) {
         add_pending(member, name, out);
     }
     if (restart_at[0] != '\0') {
@@ -751,12 +722,9 @@ static void add_switchover(const struct node *switchover, struct text *out)
 
 static void add_site_forecasts(const struct node *forecast, struct text *out)
 {
-    const struct node *sites = tree_child(forecast, "sites");
+    const struct node *site = member_first(forecast, "sites");
 
-    if (sites == NULL || sites->kind != NODE_LIST || member_field(forecast, "primary")[0] == '\0') {
-        return;
-    }
-    for (const struct node *site = sites->first; site != NULL; site = site->next) {
+    for (; site != NULL && member_field(forecast, "primary")[0] != '\0'; site = site->next) {
         text_add(out, " ");
         visible_add(out, member_field(site, "text"));
         text_add(out, "\n");
@@ -770,7 +738,6 @@ void rows_footer(const struct node *cluster, bool with_forecast, struct text *ou
     struct topology_place places[TOPOLOGY_MEMBERS_MAX];
     const uint32_t count =
         members == NULL || members->kind != NODE_LIST ? 0 : topology_by_name(members, places);
-    bool pause = false;
 
     if (problem[0] != '\0') {
         text_addf(out, " %c%s", toupper((unsigned char)problem[0]), problem + 1);
@@ -780,7 +747,7 @@ void rows_footer(const struct node *cluster, bool with_forecast, struct text *ou
     for (uint32_t i = 0; i < count; i++) {
         add_member_lines(cluster, places[i].member, out);
     }
-    if (node_bool(tree_child(cluster, "pause"), &pause) && pause) {
+    if (member_flag(cluster, "pause")) {
         text_add(out, " Maintenance mode: on\n");
         told_add_operation(cluster, " Operation: ", out);
     }

@@ -19,13 +19,8 @@ static uint32_t line_count(const char *cell)
 static const char *cell_line(const char *cell, uint32_t index, size_t *length)
 {
     for (; index > 0; index--) {
-        const char *end = strchr(cell, '\n');
-
-        if (end == NULL) {
-            *length = 0;
-            return cell;
-        }
-        cell = end + 1;
+        cell += strcspn(cell, "\n");
+        cell += *cell == '\n';
     }
     *length = strcspn(cell, "\n");
     return cell;
@@ -75,13 +70,6 @@ static bool has_cell_of_several_lines(const struct table *table)
     return false;
 }
 
-static void add_repeated(struct text *out, const char *string, uint32_t count)
-{
-    for (; count > 0; count--) {
-        text_add(out, string);
-    }
-}
-
 /* The part of the rule from its second character on is covered by the header, up to the end. */
 static void add_rule(
     const struct table *table, const uint32_t widths[], const char *header, struct text *out)
@@ -113,13 +101,13 @@ static void add_cell_line(
     const char *line, size_t length, uint32_t width, enum table_align align, enum colour colour,
     struct text *out)
 {
-    const uint32_t padding = width - visible_width(line, length);
+    const int padding = (int)(width - visible_width(line, length));
 
-    add_repeated(out, " ", align == TABLE_RIGHT ? padding + 1 : 1);
+    text_addf(out, "%*s", align == TABLE_RIGHT ? padding + 1 : 1, "");
     colour_begin(out, colour);
     visible_add_bytes(out, line, length);
     colour_end(out, colour);
-    add_repeated(out, " ", align == TABLE_RIGHT ? 1 : padding + 1);
+    text_addf(out, "%*s", align == TABLE_RIGHT ? 1 : padding + 1, "");
 }
 
 /* One row, or the titles, as as many lines as its tallest cell has. */

@@ -20,12 +20,7 @@ struct topology {
     uint32_t levels[TOPOLOGY_MEMBERS_MAX];
     bool placed[TOPOLOGY_MEMBERS_MAX];
     uint32_t count;
-};
-
-/* What is placed so far. */
-struct places {
-    struct topology_place *places;
-    uint32_t count;
+    struct topology_place *next; /* Where the next member is placed. */
 };
 
 uint32_t topology_by_name(
@@ -100,25 +95,24 @@ static uint32_t next_root(const struct topology *topology)
     return found;
 }
 
-static void put(struct topology *topology, uint32_t index, struct places *places)
+static void put(struct topology *topology, uint32_t index)
 {
     topology->placed[index] = true;
-    places->places[places->count++] =
-        (struct topology_place){topology->members[index], topology->levels[index]};
+    *topology->next++ = (struct topology_place){topology->members[index], topology->levels[index]};
 }
 
-static void put_tree(struct topology *topology, uint32_t root, struct places *places)
+static void put_tree(struct topology *topology, uint32_t root)
 {
     uint32_t at = root;
 
     topology->levels[root] = member_is_leader(topology->members[root]) ? 0 : 1;
-    put(topology, root, places);
+    put(topology, root);
     for (;;) {
         const uint32_t child = next_child(topology, at);
 
         if (child < topology->count) {
             topology->levels[child] = topology->levels[at] + 1;
-            put(topology, child, places);
+            put(topology, child);
             at = child;
         } else if (at == root) {
             return;
@@ -131,8 +125,7 @@ static void put_tree(struct topology *topology, uint32_t root, struct places *pl
 uint32_t topology_by_tree(
     const struct node *members, struct topology_place places[TOPOLOGY_MEMBERS_MAX])
 {
-    struct topology topology = {.count = topology_by_name(members, places)};
-    struct places done = {.places = places};
+    struct topology topology = {.count = topology_by_name(members, places), .next = places};
     uint32_t root;
 
     for (uint32_t i = 0; i < topology.count; i++) {
@@ -142,7 +135,7 @@ uint32_t topology_by_tree(
         topology.parents[i] = find_parent(&topology, i);
     }
     while ((root = next_root(&topology)) < topology.count) {
-        put_tree(&topology, root, &done);
+        put_tree(&topology, root);
     }
-    return done.count;
+    return topology.count;
 }

@@ -131,10 +131,7 @@ static bool is_aftermath(const struct node *event)
 
 static void add_lines(const struct node *event, struct text *out)
 {
-    const struct node *lines = tree_child(event, "lines");
-
-    for (const struct node *line = lines == NULL ? NULL : lines->first; line != NULL;
-         line = line->next) {
+    for (const struct node *line = member_first(event, "lines"); line != NULL; line = line->next) {
         const char *label = member_field(line, "label");
         const uint32_t width = visible_width(label, strlen(label)) + 1;
 
@@ -149,7 +146,7 @@ static void add_lines(const struct node *event, struct text *out)
 void why_add_story(const struct node *events, const struct node *event, struct text *out)
 {
     const struct node *first = events->first;
-    uint32_t count = 0;
+    uint32_t count;
 
     if (!member_flag(event, "ongoing")) {
         text_addf(out, "Epoch %" PRIu64 ", ", member_number(event, "epoch"));
@@ -162,9 +159,7 @@ void why_add_story(const struct node *events, const struct node *event, struct t
     for (const struct node *one = first; one != event; one = one->next) {
         first = is_kind(one, "change") ? one->next : first;
     }
-    for (const struct node *one = first; one != event; one = one->next) {
-        count += is_aftermath(one) ? 1 : 0;
-    }
+    count = add_rows(first, event, is_aftermath, 0, "", out);
     if (count > 0) {
         text_add(out, "Afterwards:\n");
         (void)add_rows(first, event, is_aftermath, LATER_MAX, "  ", out);
