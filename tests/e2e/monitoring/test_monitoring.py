@@ -158,7 +158,7 @@ def test_an_alert_names_the_codes_of_its_node(tmp_path):
 def test_the_alerts_ask_for_codes_that_exist():
     table = "".join(path.read_text() for path in (ROOT / "findings").glob("table*.h"))
     codes = "|".join(re.findall(r'code=~"(.*?)"', ALERTS.read_text())).split("|")
-    rows = [name.lower() for name in re.findall(r"^ROW\((\w+),", table, re.M)]
+    rows = [name.lower() for name in re.findall(r"^(?:ROW|SHARED)\((\w+),", table, re.M)]
     assert len(codes) > 1
     assert [code for code in codes if not any(re.fullmatch(code, row) for row in rows)] == []
 
