@@ -475,6 +475,7 @@ static bool may_be_foreign(const struct node *root, const char *path)
         {"bootstrap.limit_logical_messages", NULL                  },
         {"copy_log",                         NULL                  },
         {"ctl.force_without_quorum",         NULL                  },
+        {"hand_over_archiving",              NULL                  },
         {"on_event",                         NULL                  },
         {"on_event_delay",                   NULL                  },
         {"pgbaton_operation",                NULL                  },
