@@ -1,0 +1,41 @@
+"""`setup --from-backup` with the backups of a Patroni that archived by its own command."""
+
+import pytest
+
+from machines import MAJOR, Machines
+from test_interrupted import needs_patroni
+
+TOOL = ("pgbackrest --stanza=demo --repo1-path=/srv/shared --log-level-file=off"
+        f" --pg1-path=/var/lib/postgresql/{MAJOR}/demo")
+
+
+@needs_patroni
+@pytest.mark.long
+def test_a_paused_cluster_of_patroni_is_lost_and_its_stanza_goes_on():
+    with Machines(("n1",), outsiders=("new",)) as lab:
+        old, new = lab["n1"], lab["new"]
+        for machine in (old, new):
+            (machine.root / "pgbackrest.conf").write_text(
+                "[global]\ncompress-level=1\nrepo1-bundle=y\nlock-path=/run/postgresql\n")
+        old.change({
+            "bootstrap": {"dcs": {"postgresql": {
+                "parameters": {"archive_mode": "on", "archive_command": f"{TOOL} archive-push %p"},
+                "recovery_conf": {"restore_command": f"{TOOL} archive-get %f %p"}}}},
+            "postgresql": {"parameters": {"shared_preload_libraries": "pg_stat_statements"}}})
+        lab.start_patroni()
+        lab.sql("n1", "CREATE EXTENSION pg_stat_statements")
+        assert lab.rest("n1", "/config", "PATCH", {"pause": True})[0] == 200
+        stored = old.path(f"/var/lib/postgresql/{MAJOR}/demo/patroni.dynamic.json")
+        lab.wait_for(lambda: "pause" in stored.read_text(), "the stored pause")
+        old.shell(f"{TOOL} stanza-create; {TOOL} --start-fast backup")
+        lab.net.kill_all("n1")
+
+        said = new.run("pgbatonctl", "setup", f"new={new.address}", "--cluster", "demo",
+                       "--from-backup", "/srv/shared", "--lost", "--force")
+        for name in ("pause", "recovery_conf", "archive_command"):
+            assert f"{name} is left out" in said, said
+        lab.wait_for(lambda: new.popen("pgbatonctl", "backup", "now").wait() == 0, "a new backup")
+        assert new.shell("pgbackrest --repo1-path=/srv/shared info").count(" backup: ") >= 2
+        login = f"host={new.address} user=tester password=tester dbname=postgres"
+        assert lab.sql(login, "SHOW work_mem") == [("5MB",)]
+        assert lab.sql(login, "SELECT FROM pg_stat_statements WHERE query ~ 'ALTER ROLE'") == []
