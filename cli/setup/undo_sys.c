@@ -25,6 +25,7 @@ struct undo {
     const char *data_dir;                   /* NULL: it stays. */
     char paths[PATHS_MAX][PLACE_PATH_SIZE]; /* What is moved aside, in this order. */
     size_t count;
+    bool keeps_data;       /* The user was told that the data which are there stay. */
     size_t first_settings; /* From here on they are files of settings. */
     char suffix[SUFFIX_SIZE];
 };
@@ -58,16 +59,18 @@ static void find_paths(const struct ctl *ctl, const struct node *root, struct un
     const char *store_dir = node_text(tree_get(root, "raft.data_dir"));
     char path[PLACE_PATH_SIZE];
 
+    undo->count = 0;
     undo->store_dir = store_dir == NULL ? "/var/lib/" PRODUCT_NAME : store_dir;
     /* An unfinished initdb or clone has no record yet. A server that runs without the daemon is
      * Patroni's, or the user's. */
-    if (data_dir != NULL && data_dir[0] == '/' && !place_is_empty(data_dir) &&
+    if (!undo->keeps_data && data_dir != NULL && data_dir[0] == '/' && !place_is_empty(data_dir) &&
         (has_file(data_dir, PRODUCT_NAME ".record") || has_file(undo->store_dir, "partial") ||
          tree_get(root, "bootstrap." SETUP_METHOD) != NULL) &&
         (this_node_runs(undo->store_dir) || !server_may_run(data_dir))) {
         undo->data_dir = data_dir;
         add_path(undo, data_dir);
     }
+    undo->keeps_data = undo->data_dir == NULL && data_dir != NULL && !place_is_empty(data_dir);
     if (undo->store_dir[0] == '/' && this_node_was_member(undo->store_dir)) {
         add_path(undo, undo->store_dir);
     }
@@ -197,6 +200,7 @@ int undo_setup(struct ctl *ctl, bool force)
         return CTL_FAILED;
     }
     status = stop(&undo, &err);
+    find_paths(ctl, root, &undo); /* A daemon that was just starting has made its files by now. */
     if (status == STATUS_OK && tree_get(root, "vip") != NULL) {
         status = place_forbid_vip(&err);
         status = status == STATUS_NOT_FOUND ? STATUS_OK : status; /* There is no systemd. */

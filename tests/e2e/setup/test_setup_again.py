@@ -74,6 +74,20 @@ def test_undo_removes_a_named_password_file_only_if_the_daemon_wrote_it(machines
     machine.run("rm", "-r", "/etc/pgbaton", "/var/lib/postgresql/.pgpass")
 
 
+def test_undo_also_moves_a_store_that_the_daemon_makes_during_the_question(machines):
+    machine = machines["new"]
+    settings, store = machine.root / SETTINGS, machine.root / "var/lib/pgbaton"
+    settings.parent.mkdir(exist_ok=True)
+    settings.write_text("name: new\n")
+    undo = machine.popen("pgbatonctl", "setup", "--undo")
+    next(line for line in undo.stdout if "is touched" in line)
+    store.mkdir(exist_ok=True)
+    (store / "data.mdb").write_text("store")
+    said, _ = undo.communicate("y\n", PATIENCE)
+    assert undo.returncode == 0 and not store.exists(), said
+    machine.run("rm", "-r", "/etc/pgbaton")
+
+
 def test_names_work_and_the_files_follow_a_new_address(machines):
     setup = machines["n1"].popen("pgbatonctl", "setup", *NODES, "--mode", "async")
     code = read_code(setup)
