@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/http/listen_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/cmd.h"
@@ -22,6 +23,7 @@
 #include "conf/backup.h"
 
 #define FIRST_PORT 15432
+#define PORT_TRIES 100
 #define MEMBERS_MS 20000
 #define POLL_MS    200
 
@@ -177,6 +179,8 @@ static int find_stanza(const struct request *request, struct restore *restore)
 
 static int make_copy(const struct request *request, struct restore *restore)
 {
+    uint16_t port = (uint16_t)restore->recovery.port;
+    struct listen_sockets sockets;
     char *dir = restore->recovery.dir;
     struct err err;
 
@@ -193,9 +197,14 @@ static int make_copy(const struct request *request, struct restore *restore)
         }
         (void)printf("The copy is made without the cluster: %s\n", err.text);
     }
-    if (recovery_find_port(&restore->recovery.port, request->port != NULL, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    while (listen_open("127.0.0.1", port, 1, &sockets, &err) != STATUS_OK) {
+        if (request->port != NULL || ++port == FIRST_PORT + PORT_TRIES) {
+            return ctl_error(
+                "port %" PRIu32 " is not free: give another with --port", restore->recovery.port);
+        }
     }
+    listen_close(&sockets);
+    restore->recovery.port = port;
     if (find_stanza(request, restore) != CTL_OK || plan_restore(restore) != CTL_OK ||
         find_programs(restore, restore->recovery.plan.major) != CTL_OK ||
         (!request->only_check && serving_as_owner(restore, coming_recover) != CTL_OK)) {
@@ -248,14 +257,12 @@ static int go_back(const struct request *request, struct restore *restore)
 
 static enum status take_kept(const char *data, const char *end, bool removes, struct err *err)
 {
-    char dir[DIRS_PATH_SIZE];
-    uint64_t bytes;
+    const char *dir = LINKS_PATH("%s%s", data, end);
+    const uint64_t bytes = links_used_bytes(dir);
 
-    sets_name(data, end, dir);
     if (!text_equal(end, RESTORE_NEW) && server_may_run(dir)) {
         return ERR(err, REFUSED, "a PostgreSQL runs in \"%s\": stop it first", dir);
     }
-    bytes = links_used_bytes(dir);
     if (removes && sets_remove(data, end, err) != STATUS_OK) {
         return err->status;
     }
@@ -269,23 +276,17 @@ static enum status each_kept(const struct restore *restore, bool removes, struct
 {
     static const char *const kinds[] = {RESTORE_BEFORE, RESTORE_UNDONE};
     const char *data = restore->data;
-    enum status status = STATUS_OK;
     bool has_some = sets_exists(data, RESTORE_NEW);
+    enum status status = has_some ? take_kept(data, RESTORE_NEW, removes, err) : STATUS_OK;
 
-    if (has_some) {
-        status = take_kept(data, RESTORE_NEW, removes, err);
-    }
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         uint32_t timeline = UINT32_MAX;
 
         while (status == STATUS_OK &&
                (status = sets_find(data, kinds[i], timeline, &timeline, err)) == STATUS_OK &&
                timeline != 0) {
-            char end[RESTORE_END_SIZE];
-
             has_some = true;
-            (void)snprintf(end, sizeof end, "%s%" PRIu32, kinds[i], timeline);
-            status = take_kept(data, end, removes, err);
+            status = take_kept(data, LINKS_PATH("%s%" PRIu32, kinds[i], timeline), removes, err);
         }
     }
     return status != STATUS_OK || has_some

@@ -21,10 +21,7 @@ void sets_name(const char *data, const char *end, char dir[DIRS_PATH_SIZE])
 
 bool sets_exists(const char *data, const char *end)
 {
-    char dir[DIRS_PATH_SIZE];
-
-    sets_name(data, end, dir);
-    return file_exists(dir);
+    return file_exists(LINKS_PATH("%s%s", data, end));
 }
 
 /* --- Whether it can be renamed --- */
@@ -33,12 +30,10 @@ bool sets_exists(const char *data, const char *end)
  * before it looks for the file, so a file that does not exist tells. */
 static bool is_mount_point(const char *dir, const char *parent)
 {
-    char inside[LINKS_FILE_SIZE];
-    char beside[LINKS_FILE_SIZE];
+    const char *inside = LINKS_PATH("%s/pgbaton.no-such-file", dir);
 
-    (void)snprintf(inside, sizeof inside, "%s/pgbaton.no-such-file", dir);
-    (void)snprintf(beside, sizeof beside, "%s/pgbaton.no-such-file", parent);
-    return !file_exists(inside) && rename(inside, beside) == -1 && errno == EXDEV;
+    return !file_exists(inside) &&
+           rename(inside, LINKS_PATH("%s/pgbaton.no-such-file", parent)) == -1 && errno == EXDEV;
 }
 
 static enum status check_dir(const char *dir, struct err *err)
@@ -142,9 +137,8 @@ static enum status move_link(const struct link *link, void *context, struct err 
 
 enum status sets_take_out(const char *data, const char *out, struct err *err)
 {
-    char going[DIRS_PATH_SIZE];
+    const char *going = LINKS_PATH("%s%s", data, out);
 
-    sets_name(data, out, going);
     if (!file_exists(going)) {
         return file_rename(data, going, err);
     }
@@ -157,31 +151,23 @@ enum status sets_move_links(const char *data, const char *in, const char *out, s
 {
     struct ends outwards = {.from = "", .to = out};
     struct ends inwards = {.from = in, .to = ""};
-    char dir[DIRS_PATH_SIZE];
 
-    sets_name(data, out, dir);
-    if (links_each(dir, move_link, &outwards, err) != STATUS_OK) {
-        return err->status;
-    }
-    sets_name(data, in, dir);
-    return links_each(dir, move_link, &inwards, err);
+    return links_each(LINKS_PATH("%s%s", data, out), move_link, &outwards, err) == STATUS_OK
+               ? links_each(LINKS_PATH("%s%s", data, in), move_link, &inwards, err)
+               : err->status;
 }
 
 enum status sets_bring_in(const char *data, const char *in, struct err *err)
 {
-    char coming[DIRS_PATH_SIZE];
-
-    sets_name(data, in, coming);
-    return file_rename(coming, data, err);
+    return file_rename(LINKS_PATH("%s%s", data, in), data, err);
 }
 
 /* --- The sets that are not in use --- */
 
 enum status sets_remove(const char *data, const char *end, struct err *err)
 {
-    char dir[DIRS_PATH_SIZE];
+    const char *dir = LINKS_PATH("%s%s", data, end);
 
-    sets_name(data, end, dir);
     return links_empty(dir, end, err) == STATUS_OK ? file_remove_tree(dir, err) : err->status;
 }
 

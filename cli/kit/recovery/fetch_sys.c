@@ -190,21 +190,18 @@ enum status fetch_find_tablespaces(
 static enum status link_wal(const struct link *link, void *context, struct err *err)
 {
     const struct recovery *recovery = context;
-    char dir[DIRS_PATH_SIZE + sizeof RESTORE_NEW];
-    char states[LINKS_FILE_SIZE];
+    const char *wal = recovery_path(recovery, "pg_wal");
+    const char *dir = LINKS_PATH("%s" RESTORE_NEW, link->target);
     enum status status;
 
     if (link->oid != NULL) {
         return STATUS_OK;
     }
-    (void)snprintf(dir, sizeof dir, "%s" RESTORE_NEW, link->target);
-    (void)snprintf(states, sizeof states, "%s/archive_status", dir);
-    status = file_remove_tree(recovery_path(recovery, "pg_wal"), err);
-    status = status != STATUS_OK
-                 ? status
-                 : file_replace_by_link(recovery_path(recovery, "pg_wal"), dir, err);
+    status = file_remove_tree(wal, err);
+    status = status != STATUS_OK ? status : file_replace_by_link(wal, dir, err);
     status = status != STATUS_OK ? status : dirs_make(dir, link->target, err);
-    return status != STATUS_OK ? status : dirs_make(states, link->target, err);
+    return status != STATUS_OK ? status
+                               : dirs_make(LINKS_PATH("%s/archive_status", dir), link->target, err);
 }
 
 static enum status move_up(const char *path, const char *name, void *context, struct err *err)
@@ -222,31 +219,24 @@ enum status fetch_backup(struct recovery *recovery, struct err *err)
         " restore";
     static struct fetch_tablespaces tablespaces;
     const bool is_copy = recovery->use == RECOVERY_COPY;
-    char data[LINKS_FILE_SIZE];
+    /* A copy has its tablespaces in its data directory, which pgBackRest would refuse. */
+    const char *data =
+        LINKS_PATH("%s%s", recovery->dir, is_copy ? "/" PRODUCT_NAME ".fetched" : "");
     struct call call;
 
     if (fetch_find_tablespaces(recovery, &tablespaces, err) != STATUS_OK) {
         return err->status;
     }
-    /* A copy has its tablespaces in its data directory, which pgBackRest would refuse. */
-    text_copy_cut(
-        data, sizeof data,
-        is_copy ? recovery_path(recovery, PRODUCT_NAME ".fetched") : recovery->dir);
     call = begin_call(recovery, data);
     backup_add_option(&call.command, "set", recovery->plan.label);
     /* A restore empties the spool, which the primary may use. */
     backup_add_option(&call.command, "spool-path", recovery_path(recovery, "no-spool"));
     for (uint32_t i = 0; i < tablespaces.count && recovery->use != RECOVERY_ALONE; i++) {
         const struct fetch_tablespace *item = &tablespaces.items[i];
-        char pair[LINKS_FILE_SIZE];
+        const char *place = is_copy ? LINKS_PATH("%s/tablespace-%s", recovery->dir, item->oid)
+                                    : LINKS_PATH("%s" RESTORE_NEW, item->place);
 
-        if (is_copy) {
-            (void)snprintf(
-                pair, sizeof pair, "%s=%s/tablespace-%s", item->oid, recovery->dir, item->oid);
-        } else {
-            (void)snprintf(pair, sizeof pair, "%s=%s" RESTORE_NEW, item->oid, item->place);
-        }
-        backup_add_option(&call.command, "tablespace-map", pair);
+        backup_add_option(&call.command, "tablespace-map", LINKS_PATH("%s=%s", item->oid, place));
     }
     text_add(&call.command, options);
     (void)printf("Restoring the backup into \"%s\"\n", recovery->dir);
@@ -254,8 +244,8 @@ enum status fetch_backup(struct recovery *recovery, struct err *err)
         /* A label begins with that of its full backup. */
         const size_t full = strcspn(recovery->plan.label, "_");
 
-        (void)snprintf(data, sizeof data, "/%.*s/", (int)full, recovery->plan.label);
-        if (strstr(call.output.data, data) != NULL) {
+        if (strstr(call.output.data, LINKS_PATH("/%.*s/", (int)full, recovery->plan.label)) !=
+            NULL) {
             recovery->plan.label[full] = '\0';
         }
         return err->status;
@@ -267,6 +257,5 @@ enum status fetch_backup(struct recovery *recovery, struct err *err)
     if (dirs_each(data, move_up, recovery, err) != STATUS_OK) {
         return err->status;
     }
-    return rmdir(data) == 0 ? STATUS_OK
-                            : ERR(err, IO, "could not remove \"%s\": %s", data, strerror(errno));
+    return file_remove_tree(data, err);
 }

@@ -11,6 +11,16 @@
 #include "base/file_sys.h"
 #include "cli/kit/run_sys.h"
 
+const char *links_print(char *path, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(path, LINKS_FILE_SIZE, format, args); /* The callers limit the parts. */
+    va_end(args);
+    return path;
+}
+
 struct walk {
     links_visitor *visit;
     void *context;
@@ -41,14 +51,10 @@ static enum status visit_link(const char *path, const char *oid, void *context, 
 enum status links_each(const char *dir, links_visitor *visit, void *context, struct err *err)
 {
     struct walk walk = {.visit = visit, .context = context};
-    char path[LINKS_FILE_SIZE];
 
-    (void)snprintf(path, sizeof path, "%s/pg_wal", dir);
-    if (visit_link(path, NULL, &walk, err) != STATUS_OK) {
-        return err->status;
-    }
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", dir);
-    return dirs_each(path, visit_link, &walk, err);
+    return visit_link(LINKS_PATH("%s/pg_wal", dir), NULL, &walk, err) == STATUS_OK
+               ? dirs_each(LINKS_PATH("%s/pg_tblspc", dir), visit_link, &walk, err)
+               : err->status;
 }
 
 static enum status remove_target(const struct link *link, void *end, struct err *err)
@@ -67,11 +73,9 @@ static enum status remove_entry(const char *path, const char *name, void *none, 
 /* Without its version nobody takes the rest for a database. */
 enum status links_empty(const char *dir, const char *end, struct err *err)
 {
-    char version[LINKS_FILE_SIZE];
-    enum status status;
+    const char *version = LINKS_PATH("%s/PG_VERSION", dir);
+    enum status status = file_exists(version) ? file_remove(version, err) : STATUS_OK;
 
-    (void)snprintf(version, sizeof version, "%s/PG_VERSION", dir);
-    status = file_exists(version) ? file_remove(version, err) : STATUS_OK;
     status = status != STATUS_OK ? status : links_each(dir, remove_target, &end, err);
     return status != STATUS_OK ? status : dirs_each(dir, remove_entry, NULL, err);
 }

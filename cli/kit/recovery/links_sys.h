@@ -10,6 +10,10 @@
 
 #define LINKS_FILE_SIZE (DIRS_PATH_SIZE + 512) /* For a directory and a name in it. */
 
+/* Prints a path into a buffer that lives until the end of the caller's block. */
+#define LINKS_PATH(...) links_print((char[LINKS_FILE_SIZE]){0}, __VA_ARGS__)
+PRINTF(2, 3) const char *links_print(char *path, const char *format, ...);
+
 struct link {
     char path[LINKS_FILE_SIZE];
     char target[DIRS_PATH_SIZE]; /* Without a slash at its end. */

@@ -2,10 +2,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -26,7 +24,6 @@
 #define POLL_MS      100
 #define STOP_SECONDS 3600
 #define LAST_BYTES   ((uint64_t)64 << 20) /* Of a volume stay free for the primary. */
-#define PORT_TRIES   100
 #define LOG_NAME     "restore.log"
 
 #define KEPT ".of-backup"
@@ -70,9 +67,8 @@ static enum status keep_config(const struct recovery *recovery, bool puts_back, 
 {
     for (size_t i = 0; i < ARRAY_SIZE(config_files) && recovery->use == RECOVERY_ALONE; i++) {
         const char *path = recovery_path(recovery, config_files[i]);
-        char kept[LINKS_FILE_SIZE + sizeof KEPT];
+        const char *kept = LINKS_PATH("%s" KEPT, path);
 
-        (void)snprintf(kept, sizeof kept, "%s" KEPT, path);
         if ((puts_back ? rename(kept, path) : link(path, kept)) != 0 && errno != ENOENT) {
             return ERR(err, IO, "could not keep \"%s\": %s", path, strerror(errno));
         }
@@ -99,7 +95,7 @@ static void add_inherited(const struct recovery *recovery, struct text *conf)
         "wal_log_hints",
         "timezone",
     };
-    char program[LINKS_FILE_SIZE];
+    const char *program = LINKS_PATH("%s/postgres", recovery->programs);
     char value[4096];
     const bool has_node = recovery->live != NULL;
     struct controldata control;
@@ -112,7 +108,6 @@ static void add_inherited(const struct recovery *recovery, struct text *conf)
             conf, "max_prepared_transactions = %" PRIu32 "\n", control.max_prepared_transactions);
     }
 
-    (void)snprintf(program, sizeof program, "%s/postgres", recovery->programs);
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         const char *const words[] = {
             "/bin/sh",
@@ -196,27 +191,6 @@ static enum status configure(const struct recovery *recovery, struct err *err)
     status = status != STATUS_OK ? status : put(recovery, "pg_hba.conf", hba, err);
     status = status != STATUS_OK ? status : put(recovery, "pg_ident.conf", "", err);
     return status != STATUS_OK ? status : put(recovery, "recovery.signal", "", err);
-}
-
-enum status recovery_find_port(uint32_t *port, bool only_this, struct err *err)
-{
-    for (uint32_t at = *port; at < *port + (only_this ? 1 : PORT_TRIES); at++) {
-        const struct sockaddr_in address = {
-            .sin_family = AF_INET,
-            .sin_port = htons((uint16_t)at),
-            .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-        const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        const int on = 1;
-        const bool is_free = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-                             bind(fd, (const struct sockaddr *)&address, sizeof address) == 0;
-
-        (void)close(fd); /* Nothing was sent. */
-        if (is_free) {
-            *port = at;
-            return STATUS_OK;
-        }
-    }
-    return ERR(err, NOT_FOUND, "port %" PRIu32 " is not free: give another with --port", *port);
 }
 
 /* --- The replay --- */

@@ -66,9 +66,6 @@ MUST_CHECK enum status recovery_read_target(
 /* Prints in the zone of the target, so that people can compare times. Returns `bytes`. */
 const char *recovery_print_time(const struct recovery *recovery, uint64_t wall_us, char *bytes);
 
-/* The first free port from `port` on, or only this one. NOT_FOUND if there is none. */
-MUST_CHECK enum status recovery_find_port(uint32_t *port, bool only_this, struct err *err);
-
 /* Fills the plan, and changes nothing. Its `line` and `timeline` may be given. If it has a backup
  * already, it gets an older one. Without `live` this needs no `programs`. */
 MUST_CHECK enum status recovery_plan(struct recovery *recovery, struct err *err);

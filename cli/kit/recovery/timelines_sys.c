@@ -30,23 +30,16 @@ enum status timelines_read(const char *dir, uint32_t timeline, char **text, stru
     return file_read_alloc(path, HISTORY_BYTES, text, NULL, err);
 }
 
-static const char *state_of(const struct recovery *recovery, uint32_t timeline, const char *state)
-{
-    char name[64];
-
-    (void)snprintf(
-        name, sizeof name, "pg_wal/archive_status/%08" PRIX32 ".history.%s", timeline, state);
-    return recovery_path(recovery, name);
-}
-
 static enum status lend_history(const struct recovery *recovery, uint32_t timeline, struct err *err)
 {
     const bool is_later = timeline > recovery->plan.line;
     char path[LINKS_FILE_SIZE];
+    const char *state =
+        LINKS_PATH("%s/pg_wal/archive_status/%08" PRIX32 ".history", recovery->dir, timeline);
     char *lent = NULL;
     enum status status;
 
-    if (is_later && file_exists(state_of(recovery, timeline, "ready"))) {
+    if (is_later && file_exists(LINKS_PATH("%s.ready", state))) {
         return ERR(
             err, REFUSED,
             "an undo that broke off has given \"%s\" timeline %" PRIu32 ", and the cluster has "
@@ -63,7 +56,7 @@ static enum status lend_history(const struct recovery *recovery, uint32_t timeli
         return is_later ? file_replace(path, NO_HISTORY, strlen(NO_HISTORY), 0600, err) : STATUS_OK;
     }
     if (status == STATUS_OK) {
-        status = file_replace(state_of(recovery, timeline, "done"), "", 0, 0600, err);
+        status = file_replace(LINKS_PATH("%s.done", state), "", 0, 0600, err);
     }
     status = status != STATUS_OK ? status : file_replace(path, lent, strlen(lent), 0600, err);
     free(lent);
