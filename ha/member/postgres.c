@@ -572,6 +572,12 @@ void postgres_facts(struct ha *ha, const struct pg_facts *facts)
             ha->standby.started_end = (struct pg_position){.lsn = 0}; /* This start was not ours. */
         }
     }
+    /* A restore that is called off may exchange the directories while a start is under way. */
+    if (ha->facts.record.data_dir_id != 0 &&
+        facts->record.data_dir_id != ha->facts.record.data_dir_id) {
+        ha->standby.started_end = (struct pg_position){.lsn = 0};
+        ha->standby.started_end_is_exact = false;
+    }
     rounds_look(ha, facts);
     ha->facts = *facts;
     if (facts->is_backup) {

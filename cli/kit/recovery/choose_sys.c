@@ -131,6 +131,7 @@ static enum status take_line(struct choice *choice, uint32_t timeline, struct er
 
     free(choice->history);
     choice->history = NULL;
+    choice->line.history = "";
     if (timeline > 1 &&
         (live == NULL || timelines_read(live, timeline, &choice->history, err) != STATUS_OK) &&
         repository_read_history(

@@ -188,10 +188,11 @@ def test_what_would_harm_the_present_data_is_refused(lab):
     volume = make_dir(node.home / "volume")
     net.mount_memory(volume, 1024)
     own_by_postgres(volume)
-    lab.sql("n1", f"CREATE TABLESPACE new LOCATION '{volume}'")
+    lab.sql("n1", f"CREATE TABLESPACE near LOCATION '{make_dir(node.home / 'near')}'")
     words = ("--to", write(lab, 10), "--force", *STANZA)
     for more in ((), ("--into", node.home / "copy")):
         assert "is newer than the backup" in refused(lab, "n1", *words, *more)
+    lab.sql("n1", f"CREATE TABLESPACE new LOCATION '{volume}'")
     pgbackrest(lab, "n1", "backup")
     await_backup(lab)
     said = refused(lab, "n1", "--to", write(lab, 11), "--check", *STANZA)

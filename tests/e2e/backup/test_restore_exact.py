@@ -135,6 +135,7 @@ class TestOneNode:
         assert '"half" was invalid already' in said
         assert rows == story(lab, "n1")
 
+    @pytest.mark.long
     def test_the_target_may_be_an_lsn_or_the_latest(self, lab):
         write(lab, 3)
         rows, lsn = story(lab, "n1"), lab.sql("n1", "SELECT pg_current_wal_lsn()")[0][0]
@@ -163,6 +164,7 @@ class TestOneNode:
         assert lab.repository.labels()[0] in listed
         assert list(map(int, rows)) == story(lab, "n1")
 
+    @pytest.mark.long
     def test_a_damaged_differential_gives_way_to_an_older_backup(self, lab):
         write(lab, 6)
         lab.wait_for(lambda: lab.ctl("backup", "now", on="n1", check=False).returncode == 0,
