@@ -144,9 +144,10 @@ void backups_add_annotate(
 enum backups_need backups_find_need(const struct backups *backups)
 {
     const struct backups_item *full = backups_newest_full(backups);
+    const struct backups_item *newest = backups_newest(backups);
     char word[BACKUPS_LABEL_SIZE];
 
-    if (full == NULL || full->is_broken || full->lacks_wal) {
+    if (newest == NULL || full == NULL || full->is_broken || full->lacks_wal) {
         return BACKUPS_NEED_FULL;
     }
     for (const char *words = backups->damage.words; backups_note_next(&words, word, sizeof word);) {
@@ -155,9 +156,8 @@ enum backups_need backups_find_need(const struct backups *backups)
             return BACKUPS_NEED_FULL;
         }
     }
-    return backups_first_wall_ms(backups_newest(backups)) <= backups->damage.wall_ms
-               ? BACKUPS_NEED_ANY
-               : BACKUPS_NEED_NONE;
+    return backups_first_wall_ms(newest) <= backups->damage.wall_ms ? BACKUPS_NEED_ANY
+                                                                    : BACKUPS_NEED_NONE;
 }
 
 bool backups_may_repair(const struct backups *backups, uint64_t now_wall_ms)

@@ -83,7 +83,7 @@ void survey_add_command(const struct survey *survey, const struct local *local, 
         break;
     case SURVEY_DETAIL:
         backup_add_command(out, conf, NULL);
-        backup_add_option(out, "set", backups_newest(survey->found)->label);
+        backup_add_option(out, "set", survey->asked_label);
         text_add(out, BACKUP_INFO);
         break;
     case SURVEY_LISTING:
@@ -184,7 +184,7 @@ static void take_detail(struct survey *survey, const char *output)
         return;
     }
     survey->detail = one.detail;
-    memcpy(survey->detail_label, backups_newest(survey->found)->label, sizeof survey->detail_label);
+    memcpy(survey->detail_label, survey->asked_label, sizeof survey->detail_label);
     backups_free(&one);
 }
 
@@ -264,6 +264,7 @@ static bool take_output(
     if (survey->step >= SURVEY_LISTING) {
         return find_windows(survey, timeline, history);
     }
+    memcpy(survey->asked_label, newest->label, sizeof survey->asked_label);
     /* An old pgBackRest tells no details in JSON. */
     survey->step = survey->step == SURVEY_PROGRAM && survey->program.annotates &&
                            !text_equal(newest->label, survey->detail_label)

@@ -36,6 +36,7 @@ struct survey {
     uint64_t warns_until_ms;          /* ... which on_event has heard of by then. */
 
     enum survey_step step;
+    char asked_label[BACKUPS_LABEL_SIZE];
     bool has_failed;
     struct backups *found;
     struct backups_archive *archive; /* On the heap. */

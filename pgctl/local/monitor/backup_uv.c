@@ -69,6 +69,7 @@ struct backup {
     bool is_stale;  /* Its result means nothing any more. */
     struct run *run;
     uint64_t begun_ms;
+    uint64_t heard_ms; /* When the program began, or last printed something. */
     char *output;
     size_t output_bytes;
 
@@ -151,8 +152,11 @@ static bool has_new_tablespace(const struct backup *backup)
 /* The new tablespace was made after this time. There must be a backup. */
 static uint64_t tablespace_wall_ms(const struct backup *backup)
 {
+    const struct backups_item *newest = backups_newest(&backup->found);
+
+    ASSERT(newest != NULL);
     return backup->covered_wall_ms != 0 ? backup->covered_wall_ms / 1000 * 1000 - 1000
-                                        : backups_newest(&backup->found)->start_wall_ms;
+                                        : newest->start_wall_ms;
 }
 
 static void take_primary_answer(struct backup *backup, const char *verified, const char *oids)
@@ -690,6 +694,7 @@ static void on_output(void *owner, const char *bytes, size_t count)
     if (backup->is_stale) {
         return;
     }
+    backup->heard_ms = clock_boot_ms();
     if (backup->task == TASK_SURVEY && backup->survey.step == SURVEY_LISTING) {
         survey_read_listing(&backup->survey, bytes, count);
     } else if (count > 0 && backup->output_bytes < BACKUPS_JSON_MAX) {
@@ -863,6 +868,7 @@ static void begin(struct local *local, enum task task)
     memcpy(backup->gap, local->backlog->gap, sizeof backup->gap);
     backup->task = task;
     backup->begun_ms = task == TASK_SURVEY ? backup->begun_ms : clock_boot_ms();
+    backup->heard_ms = clock_boot_ms();
     backup->is_stale = false;
     backup->output_bytes = 0;
     backup->run = run_start(local->loop, &spec, &events, local);
@@ -874,10 +880,12 @@ static void collect_repository(const struct local *local, struct findings *found
 {
     const struct backup *backup = local->backup;
     const struct conf_backup *conf = &local->dynamic.backup;
+    const bool is_brief = backup->task == TASK_LOOK || backup->task == TASK_ANNOTATE ||
+                          (backup->task == TASK_SURVEY && backup->survey.step != SURVEY_COMMIT);
     char reason[PG_TEXT_SIZE];
 
     /* A process that waits for a lost server may not even end when it is killed. */
-    if (backup->task == TASK_LOOK && time_since(clock_boot_ms(), backup->begun_ms) >= HANG_MS) {
+    if (is_brief && time_since(clock_boot_ms(), backup->heard_ms) >= HANG_MS) {
         findings_add(found, FINDING_BACKUP_REPOSITORY_HANGS);
     } else if (
         backup->look_failure[0] != '\0' && backup->trouble == FINDING_BACKUP_REPOSITORY_FAILS) {

@@ -229,6 +229,9 @@ def test_a_backup_that_fails_is_named_and_tried_again(lab, repository):
 @pytest.mark.long
 def test_a_repository_that_hangs_is_named_and_holds_up_no_failover(lab, repository):
     old = lab.nodes[lab.primary()]
+    made, expired = (old.home / f"demo-{command}.log" for command in ("backup", "expire"))
+    # A backup and an expiry may be silent for an hour.
+    lab.wait_for(lambda: expired.stat().st_mtime >= made.stat().st_mtime, "the end of the expiry")
     hangs = [node.home / "hang" for node in lab.nodes.values()]
     for file in hangs:
         file.touch()

@@ -215,9 +215,11 @@ def test_a_sound_backup_lets_the_kept_one_expire_unless_expiry_is_off(lab):
 @pytest.mark.long
 def test_a_pgbackrest_without_annotations_still_makes_backups(lab):
     old = 'case "$*" in version) exec echo pgBackRest 2.38 ;; *annotat* | *verify) exit 31 ;; esac'
-    with kept(lab.dir / "programs/pgbackrest") as file:
-        file.write_text(file.read_text().replace("\n", f"\n{old}\n", 1))
-        lab.patch_config({"auto_backup": {"verify": True}})
-        let_the_schedule_run(lab)
-        wait_for_calm(lab)
-        assert "2.41 or later" in lab.ctl("backup", "verify", on="n1", check=False).stderr
+    program, older = lab.dir / "programs/pgbackrest", lab.dir / "programs/older"
+    older.write_text(program.read_text().replace("\n", f"\n{old}\n", 1))
+    older.chmod(0o755)
+    older.replace(program)
+    lab.patch_config({"auto_backup": {"verify": True}})
+    let_the_schedule_run(lab)
+    wait_for_calm(lab)
+    assert "2.41 or later" in lab.ctl("backup", "verify", on="n1", check=False).stderr

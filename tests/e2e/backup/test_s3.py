@@ -91,6 +91,8 @@ def test_a_restore_across_a_failover_has_the_rows_of_its_moment(lab):
     lab.sql(None, "DELETE FROM kept")
     lab.ctl("restore", "--to", moment, "--force", on=new)
     assert lab.sql(None, "SELECT id FROM kept ORDER BY id") == [(1,), (2,)]
+    said = lab.ctl("backup", "verify", on=lab.wait_for_primary()).stdout
+    assert "to the end of the archive" in said and "After a gap" not in said
 
 
 def test_a_dba_uses_pgbackrest_directly_even_while_the_cluster_is_down(lab):
