@@ -15,21 +15,12 @@ static struct node *raft_address(struct tree *tree, const char *api_address, con
 {
     char host[NODES_URL_SIZE];
     char bytes[2 * NODES_URL_SIZE];
-    struct text text;
 
     if (!nodes_host(api_address, host, sizeof host)) {
         return NULL;
     }
-    text_init(&text, bytes, sizeof bytes);
-    text_addf(&text, "%s:%s", host, port);
+    text_print(bytes, sizeof bytes, "%s:%s", host, port);
     return tree_string(tree, bytes);
-}
-
-static const struct node *first_member(const struct node *cluster)
-{
-    const struct node *members = tree_child(cluster, "members");
-
-    return members == NULL ? NULL : members->first;
 }
 
 static bool share_host(const struct node *one, const struct node *other)
@@ -64,13 +55,14 @@ enum status adopt_check_cluster(const struct node *cluster, struct err *err)
 {
     enum status status = STATUS_OK;
 
-    if (first_member(cluster) != NULL && tree_child(cluster, "members")->count > PLAN_NODES_MAX) {
+    if (member_first(cluster, "members") != NULL &&
+        tree_child(cluster, "members")->count > PLAN_NODES_MAX) {
         return ERR(
             err, REFUSED, "a cluster has at most %d members; take some out of Patroni first",
             PLAN_NODES_MAX);
     }
-    for (const struct node *at = first_member(cluster); at != NULL && status == STATUS_OK;
-         at = at->next) {
+    for (const struct node *at = member_first(cluster, "members");
+         at != NULL && status == STATUS_OK; at = at->next) {
         status = check_member(at, err);
     }
     return status;
@@ -78,7 +70,7 @@ enum status adopt_check_cluster(const struct node *cluster, struct err *err)
 
 enum status adopt_check_schedules(const struct node *cluster, struct err *err)
 {
-    for (const struct node *at = first_member(cluster); at != NULL; at = at->next) {
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
         if (tree_get(at, "scheduled_restart") != NULL) {
             return ERR(
                 err, REFUSED,
@@ -98,18 +90,16 @@ static struct node *addresses(struct tree *tree, const struct adopt_source *sour
 {
     struct node *list = tree_list(tree);
 
-    for (const struct node *member = first_member(source->cluster); member != NULL && list != NULL;
-         member = member->next) {
+    for (const struct node *member = member_first(source->cluster, "members");
+         member != NULL && list != NULL; member = member->next) {
         tree_append(list, raft_address(tree, member_field(member, "api_url"), source->raft_port));
     }
     if (source->witness != NULL && list != NULL) {
         char bytes[2 * NODES_URL_SIZE];
-        struct text text;
 
-        text_init(&text, bytes, sizeof bytes);
-        text_addf(
-            &text, strchr(source->witness, ':') == NULL ? "%s:%s" : "[%s]:%s", source->witness,
-            source->raft_port);
+        text_print(
+            bytes, sizeof bytes, strchr(source->witness, ':') == NULL ? "%s:%s" : "[%s]:%s",
+            source->witness, source->raft_port);
         tree_append(list, tree_string(tree, bytes));
     }
     return list;
@@ -150,10 +140,11 @@ bool adopt_is_unchanged(
     const struct node *now = without_pause(tree, config_now);
     bool is_same =
         before != NULL && now != NULL && tree_equal(before, now) &&
-        first_member(cluster_now) != NULL &&
+        member_first(cluster_now, "members") != NULL &&
         tree_child(cluster, "members")->count == tree_child(cluster_now, "members")->count;
 
-    for (const struct node *at = first_member(cluster); at != NULL && is_same; at = at->next) {
+    for (const struct node *at = member_first(cluster, "members"); at != NULL && is_same;
+         at = at->next) {
         const struct node *same = member_find(cluster_now, member_field(at, "name"));
 
         is_same = same != NULL && member_is_leader(same) == member_is_leader(at);

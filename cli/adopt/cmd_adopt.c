@@ -58,15 +58,12 @@ static enum status read_old(struct adoption *job, struct err *err)
 {
     const struct patroni *patroni = &job->over.patroni;
     struct tree *tree = &job->ctl->tree;
-    enum status status = patroni_find(job->file, &job->user, &job->over.patroni, err);
 
-    if (status == STATUS_OK) {
-        status = conf_gather(
+    if (patroni_find(job->file, &job->user, &job->over.patroni, err) != STATUS_OK ||
+        conf_gather(
             tree, patroni->file[0] == '\0' ? NULL : patroni->file, patroni->variables, &job->old,
-            err);
-    }
-    if (status != STATUS_OK) {
-        return status;
+            err) != STATUS_OK) {
+        return err->status;
     }
     if (tree_get(job->old, "postgresql") == NULL) {
         return ERR(err, INVALID, "%s: this is no settings file of Patroni", patroni->file);
@@ -210,33 +207,27 @@ static void keep_history(struct adoption *job)
 static enum status write_new(struct adoption *job, const struct node *shared, struct err *err)
 {
     struct ctl *ctl = job->ctl;
-    enum status status;
+    struct text text = ctl->text;
 
     job->made = tree_copy(&ctl->tree, job->old);
-    status = job->made == NULL ? ERR(err, FULL, "out of memory")
-                               : adopt_settings(&ctl->tree, job->made, shared, err);
-    if (status == STATUS_OK) {
-        inherit_directory(&ctl->tree, job->made, job->over.patroni.dir); /* For the shared part. */
-        status = try_settings(job, err);
+    if (job->made == NULL || adopt_settings(&ctl->tree, job->made, shared, err) != STATUS_OK) {
+        return job->made == NULL ? ERR(err, FULL, "out of memory") : err->status;
     }
-    text_add(&ctl->text, ADOPT_HEAD SETTLE_HEAD);
-    if (status == STATUS_OK) {
-        status = tree_yaml_print(job->made, &ctl->text, err);
+    inherit_directory(&ctl->tree, job->made, job->over.patroni.dir); /* For the shared part. */
+    text_add(&text, ADOPT_HEAD SETTLE_HEAD);
+    if (try_settings(job, err) != STATUS_OK ||
+        tree_yaml_print(job->made, &text, err) != STATUS_OK) {
+        return err->status;
     }
-    if (status == STATUS_OK && operation_forget(&job->over.operation) != CTL_OK) {
-        status = ERR(err, REFUSED, "an earlier try still waits on this machine");
+    if (operation_forget(&job->over.operation) != CTL_OK) {
+        return ERR(err, REFUSED, "an earlier try still waits on this machine");
     }
-    if (status == STATUS_OK) {
-        status = put_earlier_aside(ctl, ctl->text.data, err);
+    if (put_earlier_aside(ctl, text.data, err) != STATUS_OK ||
+        settle_write(ctl, job->made, text.data, SETTLE_BESIDE, err) != STATUS_OK) {
+        return err->status;
     }
-    if (status == STATUS_OK) {
-        status = settle_write(ctl, job->made, ctl->text.data, SETTLE_BESIDE, err);
-    }
-    text_init(&ctl->text, ctl->text.data, ctl->text.size);
-    if (status == STATUS_OK) {
-        keep_history(job);
-    }
-    return status;
+    keep_history(job);
+    return STATUS_OK;
 }
 
 /* PostgreSQL's own program reads the parameters. The daemon leaves out what it refuses. */

@@ -1,12 +1,11 @@
 #include "cli/setup/passwords_sys.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/file_sys.h"
 #include "base/words.h"
-#include "conf/load_sys.h"
+#include "cli/kit/plan/settle.h"
 #include "conf/tls.h"
 #include "conf/tree_yaml.h"
 
@@ -80,28 +79,19 @@ enum status passwords_move_settings(
     struct err *err)
 {
     struct node *root = NULL;
-    char *text = NULL;
-    size_t length = 0;
-    enum status status = file_read_alloc(path, CONF_FILE_BYTES, &text, &length, err);
+    struct text text = ctl->text;
 
-    if (status == STATUS_OK) {
-        status = tree_yaml_parse(&ctl->tree, text, length, path, &root, err);
-    }
-    free(text);
-    if (status == STATUS_OK) {
-        status = passwords_remove_files(root, NULL, err);
-    }
-    if (status != STATUS_OK) {
-        return status;
+    if (settle_read(ctl, path, &root, err) != STATUS_OK ||
+        passwords_remove_files(root, NULL, err) != STATUS_OK) {
+        return err->status;
     }
     for (const struct node *at = find_password(root); at != NULL; at = find_password(root)) {
         (void)tree_remove(at->parent, at->key);
     }
-    text_add(&ctl->text, "# The settings of a node that was undone, without their passwords.\n");
-    status = tree_yaml_print(root, &ctl->text, err);
-    if (status == STATUS_OK) {
-        status = place_file(to, ctl->text.data, user, NULL, err);
+    text_add(&text, "# The settings of a node that was undone, without their passwords.\n");
+    if (tree_yaml_print(root, &text, err) != STATUS_OK ||
+        place_file(to, text.data, user, NULL, err) != STATUS_OK) {
+        return err->status;
     }
-    text_init(&ctl->text, ctl->text.data, ctl->text.size);
-    return status == STATUS_OK ? file_remove(path, err) : status;
+    return file_remove(path, err);
 }

@@ -1,6 +1,5 @@
 #include "cli/setup/undo_sys.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -103,29 +102,13 @@ static bool is_confirmed(const struct undo *undo, bool force)
 }
 
 /* A directory that is a volume, or a link to one, stays where it is. Its files go. */
-static enum status move_files(const char *dir, const char *to, struct err *err)
+static enum status move_file(const char *path, const char *name, void *to, struct err *err)
 {
-    enum status status = file_make_dirs(to, 0700, err);
-    DIR *stream = status == STATUS_OK ? opendir(dir) : NULL;
-    const struct dirent *entry;
+    char target[3 * PLACE_PATH_SIZE];
 
-    if (stream == NULL) {
-        return status != STATUS_OK
-                   ? status
-                   : ERR(err, IO, "could not read \"%s\": %s", dir, strerror(errno));
-    }
-    while (status == STATUS_OK && (entry = file_next_entry(stream)) != NULL) {
-        char from_path[2 * PLACE_PATH_SIZE];
-        char to_path[3 * PLACE_PATH_SIZE];
-
-        if (entry->d_name[0] != '.' && !text_equal(entry->d_name, "lost+found")) {
-            (void)snprintf(from_path, sizeof from_path, "%s/%s", dir, entry->d_name);
-            (void)snprintf(to_path, sizeof to_path, "%s/%s", to, entry->d_name);
-            status = file_rename(from_path, to_path, err);
-        }
-    }
-    (void)closedir(stream);
-    return status;
+    text_print(target, sizeof target, "%s/%s", (const char *)to, name);
+    return name[0] == '.' || text_equal(name, "lost+found") ? STATUS_OK
+                                                            : file_rename(path, target, err);
 }
 
 static enum status move_aside(
@@ -144,7 +127,8 @@ static enum status move_aside(
         return status;
     }
     (void)snprintf(to, sizeof to, "%s/%s", path, undo->suffix);
-    status = move_files(path, to, err);
+    status = file_make_dirs(to, 0700, err) == STATUS_OK ? dirs_each(path, move_file, to, err)
+                                                        : err->status;
     if (status == STATUS_OK) {
         (void)printf(
             "%s is a volume or a link, so its files are in %s.%s\n", path, to,
@@ -205,14 +189,10 @@ int undo_setup(struct ctl *ctl, bool force)
         status = place_forbid_vip(&err);
         status = status == STATUS_NOT_FOUND ? STATUS_OK : status; /* There is no systemd. */
     }
-    if (status == STATUS_OK) {
-        status = place_forget_volumes(&err);
-    }
-    if (status == STATUS_OK) {
-        status = watchdog_take_back(&err);
-    }
-    if (status == STATUS_OK) {
-        status = passwords_remove_files(root, undo.store_dir, &err);
+    if (status != STATUS_OK || place_forget_volumes(&err) != STATUS_OK ||
+        watchdog_take_back(&err) != STATUS_OK ||
+        passwords_remove_files(root, undo.store_dir, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
     for (size_t i = 0; i < undo.count && status == STATUS_OK; i++) {
         char to[PLACE_PATH_SIZE + SUFFIX_SIZE + 1];

@@ -83,13 +83,6 @@ static int print_new_secret(struct ctl *ctl)
 
 /* --- What the members show --- */
 
-static const struct node *first_member(const struct enabling *enabling)
-{
-    const struct node *members = tree_child(enabling->cluster, "members");
-
-    return members == NULL ? NULL : members->first;
-}
-
 /* OK if its API speaks HTTPS with a certificate of `authority_file`. NULL: any will do. */
 static enum status try_https(const struct node *member, const char *authority_file, struct err *err)
 {
@@ -175,7 +168,8 @@ static enum status check_settings(struct enabling *enabling, struct err *err)
  * can follow. */
 static enum status check_members(const struct enabling *enabling, struct err *err)
 {
-    for (const struct node *at = first_member(enabling); at != NULL; at = at->next) {
+    for (const struct node *at = member_first(enabling->cluster, "members"); at != NULL;
+         at = at->next) {
         const char *name = member_field(at, "name");
         char host[NODES_URL_SIZE];
 
@@ -377,7 +371,8 @@ static int await_members(void *argument)
     struct await await = await_begin(NULL, MEETING_MS, POLL_MS);
     struct err err;
 
-    for (const struct node *at = first_member(enabling); at != NULL; at = at->next) {
+    for (const struct node *at = member_first(enabling->cluster, "members"); at != NULL;
+         at = at->next) {
         while (try_member(&enabling->file.conf, at, &err) != STATUS_OK) {
             await_tell(&await, "Waiting for %s: %s.", member_field(at, "name"), err.text);
             if (!await_more(&await)) {

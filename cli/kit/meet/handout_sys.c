@@ -600,21 +600,14 @@ enum status handout_fetch(
     struct channel channel = {.fd = -1};
     struct tls_keys *keys = NULL;
     char *text = NULL;
-    enum status status = make_keys(code, &keys, err);
+    enum status status = STATUS_OK;
 
-    if (status == STATUS_OK) {
-        status = tls_create(keys, TLS_CLIENT, &channel.tls, err);
-    }
-    if (status == STATUS_OK) {
-        status = reach(address, port, end_ms, &channel, err);
-    }
-    if (status == STATUS_OK) {
-        status = shake_hands(&channel, end_ms, err);
-    }
-    if (status == STATUS_OK) {
-        status = read_answer(&channel, end_ms, &text, err);
-    }
-    if (status != STATUS_OK) {
+    if (make_keys(code, &keys, err) != STATUS_OK ||
+        tls_create(keys, TLS_CLIENT, &channel.tls, err) != STATUS_OK ||
+        reach(address, port, end_ms, &channel, err) != STATUS_OK ||
+        shake_hands(&channel, end_ms, err) != STATUS_OK ||
+        read_answer(&channel, end_ms, &text, err) != STATUS_OK) {
+        status = err->status;
         err_add_context(err, "%s, port %u", address, (unsigned)port);
     } else if (keep != NULL) {
         status = keep(owner, text, err);

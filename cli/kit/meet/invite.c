@@ -1,6 +1,5 @@
 #include "cli/kit/meet/invite.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/kit/plan/settle.h"
@@ -62,26 +61,20 @@ enum status invite_write_other(
     struct ctl *ctl, const struct node *own, const struct plan_node *node, const char **text,
     struct err *err)
 {
+    static char bytes[HANDOUT_BYTES_MAX];
     struct node *root = tree_copy(&ctl->tree, own);
     struct text out;
-    enum status status;
-    char *bytes = malloc(HANDOUT_BYTES_MAX);
 
-    if (root == NULL || bytes == NULL) {
-        free(bytes);
-        return ERR(err, FULL, "out of memory");
-    }
-    text_init(&out, bytes, HANDOUT_BYTES_MAX);
+    text_init(&out, bytes, sizeof bytes);
     text_add(&out, SETTLE_HEAD);
-    status = plan_other(&ctl->tree, root, node, err);
-    if (status == STATUS_OK) {
-        status = tree_yaml_print(root, &out, err);
+    if (root != NULL &&
+        (plan_other(&ctl->tree, root, node, err) != STATUS_OK ||
+         tree_yaml_print(root, &out, err) != STATUS_OK ||
+         (node->joins && !node->witness && welcome_tell(ctl, &out, err) != STATUS_OK))) {
+        return err->status;
     }
-    if (status == STATUS_OK && node->joins && !node->witness) {
-        status = welcome_tell(ctl, &out, err);
-    }
-    *text = bytes; /* Until the process ends. */
-    return status;
+    *text = root == NULL ? NULL : strdup(bytes);
+    return *text == NULL ? ERR(err, FULL, "out of memory") : STATUS_OK;
 }
 
 /* The cluster may know it by a name, or by an address that it had before (raft.moved_addrs). */

@@ -171,17 +171,14 @@ static bool make_proxy_file(const struct node *cluster, bool takes_plain_checks,
 static enum status write_proxy_file(const char *path, const char *text, struct err *err)
 {
     struct place_user user;
-    enum status status = place_find_user(&user, err);
 
-    if (status == STATUS_OK) {
-        status = place_replace(path, text, &user, err);
+    if (place_find_user(&user, err) != STATUS_OK ||
+        place_replace(path, text, &user, err) != STATUS_OK) {
+        return err->status;
     }
-    if (status == STATUS_OK) {
-        (void)printf(
-            "%s has the present members. Copy it to the machines with HAProxy, and reload it.\n",
-            path);
-    }
-    return status;
+    (void)printf(
+        "%s has the present members. Copy it to the machines with HAProxy, and reload it.\n", path);
+    return STATUS_OK;
 }
 
 enum status neighbours_change_proxy(

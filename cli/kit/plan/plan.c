@@ -102,10 +102,8 @@ static struct node *address(struct tree *tree, const char *host, const char *por
 {
     const bool is_v6 = strchr(host, ':') != NULL;
     char bytes[ADDRESS_SIZE];
-    struct text text;
 
-    text_init(&text, bytes, sizeof bytes);
-    text_addf(&text, "%s%s%s:%s", is_v6 ? "[" : "", host, is_v6 ? "]" : "", port);
+    text_print(bytes, sizeof bytes, "%s%s%s:%s", is_v6 ? "[" : "", host, is_v6 ? "]" : "", port);
     return tree_string(tree, bytes);
 }
 
@@ -134,10 +132,10 @@ static void add_host_line(
     const char *from)
 {
     char bytes[256];
-    struct text text;
 
-    text_init(&text, bytes, sizeof bytes);
-    text_addf(&text, "%s %s %s scram-sha-256", plan->tls != NULL ? "hostssl" : "host", who, from);
+    text_print(
+        bytes, sizeof bytes, "%s %s %s scram-sha-256", plan->tls != NULL ? "hostssl" : "host", who,
+        from);
     tree_append(list, tree_string(tree, bytes));
 }
 

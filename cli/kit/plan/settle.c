@@ -8,6 +8,7 @@
 #include "base/file_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/meet/handout_sys.h"
 #include "cli/kit/node_sys.h"
 #include "conf/tree_yaml.h"
@@ -34,7 +35,11 @@ void settle_path_beside(const struct ctl *ctl, const char *name, char path[PLACE
 
 enum status settle_read_own(struct ctl *ctl, struct node **root, struct err *err)
 {
-    const char *path = settle_path(ctl);
+    return settle_read(ctl, settle_path(ctl), root, err);
+}
+
+enum status settle_read(struct ctl *ctl, const char *path, struct node **root, struct err *err)
+{
     char *text = NULL;
     size_t length = 0;
     enum status status = file_read_alloc(path, CONF_FILE_BYTES, &text, &length, err);
@@ -273,26 +278,17 @@ enum status settle_make_dirs(const struct ctl *ctl, const struct node *root, str
     const char *path = settle_path(ctl);
     char dir[PLACE_PATH_SIZE];
     struct place_user user;
-    enum status status = place_find_user(&user, err);
 
-    if (status == STATUS_OK) {
-        status = check_programs(root, err);
+    if (place_find_user(&user, err) != STATUS_OK || check_programs(root, err) != STATUS_OK ||
+        make_dir(root, "postgresql.data_dir", true, &user, err) != STATUS_OK ||
+        make_dir(root, "raft.data_dir", false, &user, err) != STATUS_OK ||
+        (text_equal(path, SETTLE_DEFAULT_PATH) &&
+         place_take_if_empty("/etc/" PRODUCT_NAME, &user, err) != STATUS_OK)) {
+        return err->status;
     }
-    if (status == STATUS_OK) {
-        status = make_dir(root, "postgresql.data_dir", true, &user, err);
-    }
-    if (status == STATUS_OK) {
-        status = make_dir(root, "raft.data_dir", false, &user, err);
-    }
-    if (status == STATUS_OK && text_equal(path, SETTLE_DEFAULT_PATH)) {
-        status = place_take_if_empty("/etc/" PRODUCT_NAME, &user, err);
-    }
-    text_copy_cut(dir, sizeof dir, path);
-    if (status == STATUS_OK && strrchr(dir, '/') != NULL && strrchr(dir, '/') != dir) {
-        *strrchr(dir, '/') = '\0';
-        status = place_make_dirs(dir, &user, err);
-    }
-    return status;
+    dirs_find_parent(path, dir);
+    return strchr(path, '/') == NULL || strlen(dir) <= 1 ? STATUS_OK
+                                                         : place_make_dirs(dir, &user, err);
 }
 
 enum status settle_write(

@@ -19,7 +19,9 @@
 /* The file with the settings of this node. */
 const char *settle_path(const struct ctl *ctl);
 
-/* Reads the settings of this machine, as its file has them. */
+/* Reads the settings of this machine, as its file has them, or those of another file. */
+MUST_CHECK enum status settle_read(
+    struct ctl *ctl, const char *path, struct node **root, struct err *err);
 MUST_CHECK enum status settle_read_own(struct ctl *ctl, struct node **root, struct err *err);
 
 /* For a machine that has the settings `root` already. REFUSED if a restore or an upgrade is

@@ -81,10 +81,12 @@ def test_undo_also_moves_a_store_that_the_daemon_makes_during_the_question(machi
     settings.write_text("name: new\n")
     undo = machine.popen("pgbatonctl", "setup", "--undo")
     next(line for line in undo.stdout if "is touched" in line)
-    store.mkdir(exist_ok=True)
+    assert machine.run("install", "-d", "-o", "postgres", "/var/lib/pgbaton")[0] == 0
+    assert machine.run("mount", "--bind", "/var/lib/pgbaton", "/var/lib/pgbaton")[0] == 0
     (store / "data.mdb").write_text("store")
     said, _ = undo.communicate("y\n", PATIENCE)
-    assert undo.returncode == 0 and not store.exists(), said
+    assert undo.returncode == 0 and "is a volume" in said, said
+    assert not (store / "data.mdb").exists() and list(store.glob(".undone-*/data.mdb"))
     machine.run("rm", "-r", "/etc/pgbaton")
 
 
