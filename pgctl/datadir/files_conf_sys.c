@@ -17,6 +17,7 @@
 #include "conf/hba.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/format/opts.h"
 #include "pgctl/format/settings.h"
 
 #define CONF_LIMIT_BYTES ((size_t)1024 * 1024)
@@ -327,6 +328,22 @@ bool files_is_protected(const struct files *files)
 
     return files_path(path, files->data_dir, "standby.signal", &err) == STATUS_OK &&
            file_exists(path);
+}
+
+enum status files_forget_wal_level(const struct files *files, struct err *err)
+{
+    char *text = NULL;
+    enum status status;
+
+    files_act_begin(files);
+    status = read_in(files->data_dir, "postmaster.opts", &text, NULL, err);
+    if (status == STATUS_OK) {
+        opts_drop_wal_level(text);
+        status = write_in(files->data_dir, "postmaster.opts", text, err);
+    }
+    files_act_end(files);
+    free(text);
+    return status;
 }
 
 /* Copies that are there are of a start that came up: `all` replaces them. */

@@ -60,6 +60,10 @@ MUST_CHECK enum status files_make_private_dir(
 MUST_CHECK enum status files_remove_private_dir(
     const struct files *files, const char *path, struct err *err);
 
+/* Takes wal_level out of postmaster.opts. `pg_ctl restart` uses that command line again, and would
+ * override the line of files_close(). The configuration files have the same value. */
+MUST_CHECK enum status files_forget_wal_level(const struct files *files, struct err *err);
+
 /*
  * Keeps copies of the configuration files in the data directory, as .backup. Call it when a server
  * has started with these files. files_read_copy() reads the copy of <base_name>.conf into a heap

@@ -19,6 +19,7 @@
 #include "pgctl/datadir/files_rewound_sys.h"
 
 #define LABEL_BYTES_MAX 4096
+#define SHAPE_OFFSET    32 /* xlp_seg_size, and behind it xlp_xlog_blcksz */
 
 static enum status read_start(const struct files *files, uint64_t *lsn, struct err *err)
 {
@@ -105,6 +106,48 @@ enum status files_check_file_copies(
         return ERR(err, REFUSED, "a database was created or moved meanwhile, by a copy of files");
     }
     return status;
+}
+
+/* Nobody has read the control file of a new copy yet, but each segment begins with its sizes. */
+static enum status read_shape(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    struct wal_shape *shape = *(struct wal_shape *const *)context;
+    enum status status = STATUS_OK;
+    uint32_t timeline = 0;
+    FILE *file;
+
+    if (shape->segment_bytes != 0 || !wal_segment_timeline(name, &timeline)) {
+        return STATUS_OK;
+    }
+    file = fopen(path, "re");
+    if (file == NULL) {
+        return files_sys_err(err, "open", path);
+    }
+    if (fseek(file, SHAPE_OFFSET, SEEK_SET) != 0 || fread(shape, sizeof *shape, 1, file) != 1) {
+        status = files_sys_err(err, "read", path);
+    }
+    (void)fclose(file); /* It was only read. */
+    return status;
+}
+
+enum status files_check_new_copy(const struct files *files, struct err *err)
+{
+    struct files copy = *files;
+    struct wal_shape shape = {.segment_bytes = 0};
+    struct wal_shape *const found = &shape;
+    char dir[FILES_PATH_SIZE];
+    enum status status = files_path(copy.data_dir, files->data_dir, FILES_NEW_NAME, err);
+
+    status = status == STATUS_OK ? files_path(dir, copy.data_dir, "pg_wal", err) : status;
+    files_act_begin(files);
+    status = status == STATUS_OK ? files_each(dir, read_shape, &found, err) : status;
+    files_act_end(files);
+    if (status == STATUS_OK &&
+        (shape.page_bytes <= WAL_HEADER_BYTES_MAX || shape.segment_bytes < shape.page_bytes)) {
+        return ERR(err, INVALID, "\"%s\" has no WAL", dir);
+    }
+    return status == STATUS_OK ? files_check_file_copies(&copy, shape, 0, err) : status;
 }
 
 struct walk {

@@ -71,3 +71,13 @@ bool opts_find_config(const char *text, char *path, char *dir, size_t size)
     }
     return path[0] == '/';
 }
+
+void opts_drop_wal_level(char *text)
+{
+    char *from = strstr(text, " \"--wal_level=");
+    const char *to = from == NULL ? NULL : strchr(&from[2], '"');
+
+    if (to != NULL) {
+        memmove(from, &to[1], strlen(to));
+    }
+}

@@ -20,4 +20,7 @@
  */
 MUST_CHECK bool opts_find_config(const char *text, char *path, char *dir, size_t size);
 
+/* Removes the argument "--wal_level=..." from the text, if it has one. */
+void opts_drop_wal_level(char *text);
+
 #endif

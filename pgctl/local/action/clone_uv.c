@@ -37,6 +37,7 @@
 #include "pgctl/datadir/files_old_sys.h"
 #include "pgctl/datadir/files_own_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
+#include "pgctl/datadir/files_rewound_sys.h"
 #include "pgctl/datadir/files_verify_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/datadir/files_work_sys.h"
@@ -463,6 +464,29 @@ static bool has_filled_disk(const struct local *local, const struct run_result *
             strstr(result->errors, "Disk quota exceeded") != NULL);
 }
 
+static enum status work_check_copy(struct job *job, struct err *err)
+{
+    return files_check_new_copy(&job->files, err);
+}
+
+/* The last try counts in any case. Otherwise a source that creates databases all day would never
+ * get a replica, although their template most often stays as it is. */
+static void after_check_copy(struct local *local, struct job *job)
+{
+    const char *next = method_at(local, local->attempt + 1);
+
+    if (job->status == STATUS_REFUSED && next != NULL && text_equal(next, "basebackup")) {
+        try_next_method(local, job->err.text);
+        return;
+    }
+    if (job->status != STATUS_OK) {
+        log_warning(
+            "this clone may have wrong rows, so run `" WORDS_REINIT "` at a quiet time: %s",
+            job->err.text);
+    }
+    finish_clone(local);
+}
+
 static void after_method(struct local *local, const struct run_result *result)
 {
     const char *method = method_at(local, local->attempt);
@@ -474,8 +498,11 @@ static void after_method(struct local *local, const struct run_result *result)
         run_explain(result, why, sizeof why);
         try_next_method(local, why);
     } else if (method == NULL || text_equal(method, "basebackup")) {
+        struct job *job = job_new(local, work_check_copy, after_check_copy);
+
         local->next_method = 0; /* What comes from a running server is never too old. */
-        finish_clone(local);
+        job->may_fail = true;
+        job_submit_action(job);
     } else {
         local->next_method = local->attempt + 1;
         job_submit_action(job_new(local, work_settle, look_at_backup));

@@ -186,7 +186,9 @@ void start_failed(struct local *local)
 
 static enum status work_keep_copies(struct job *job, struct err *err)
 {
-    return files_keep_copies(&job->files, err);
+    const enum status status = files_keep_copies(&job->files, err);
+
+    return status == STATUS_OK ? files_forget_wal_level(&job->files, err) : status;
 }
 
 static void after_copies(struct local *local, struct job *job)

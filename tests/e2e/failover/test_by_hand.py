@@ -36,6 +36,19 @@ def test_what_is_typed_on_the_primary_costs_a_moment_and_no_row(lab, command):
     lab.assert_nothing_lost(probe)
 
 
+def test_pg_ctl_restart_takes_wal_level_from_the_files_which_a_start_of_the_daemon_closes(lab):
+    node = lab.node(lab.primary())
+    lab.wait_for(lambda: "wal_level" not in (node.data / "postmaster.opts").read_text(),
+                 "a command line that does not override the files")
+    lab.ctl("pause", "--wait")
+    before = node.postmaster()
+    lab.pg_ctl(node.name, "restart", "-m", "fast")
+    assert node.postmaster() != before
+    query = "SELECT current_setting('wal_level'), pg_is_in_recovery()"
+    assert lab.sql(node.name, query) == [("logical", False)]
+    lab.ctl("resume", "--wait")
+
+
 @pytest.mark.parametrize("command", ["restart", "stop", "promote"])
 def test_what_is_typed_on_a_replica_costs_the_primary_nothing(lab, command):
     name = lab.replicas()[0]

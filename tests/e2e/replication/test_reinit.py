@@ -1,10 +1,12 @@
 """`reinit` deletes the old data only when it has new ones, or when there is no room for both."""
 
+import os
 import shutil
+import signal
 
 import pytest
 
-from lab import Lab
+from lab import Lab, dsn
 
 COUNT = "SELECT count(*) FROM cold"
 
@@ -36,6 +38,32 @@ def test_replicas_survive_reinit_from_a_damaged_primary_and_one_takes_over(lab):
     for name, node in lab.nodes.items():
         assert lab.sql(name, COUNT) == [(1000,)]
         assert not list(node.home.glob("*pgbaton-old"))
+
+
+@pytest.mark.long
+def test_a_clone_is_made_again_if_a_database_was_copied_meanwhile(lab):
+    primary, node = lab.node(lab.wait_for_primary()), lab.node(lab.replicas()[0])
+    model = f"{dsn(primary.address)} dbname=model"
+    is_default = lab.sql(primary.name, "SHOW server_version_num")[0][0] < "15"
+    lab.sql(primary.name, "CREATE DATABASE model")
+    lab.sql(model, "CREATE TABLE cold (n int)")
+    node.change_settings({"postgresql": {"basebackup": {"max-rate": "5M"}}})
+    lab.ctl("reload", node.name, "--force")
+    lab.ctl("reinit", node.name, "--force")
+    senders = "SELECT pid FROM pg_stat_progress_basebackup WHERE backup_streamed > 0"
+    ((sender,),) = lab.wait_for(lambda: lab.sql(primary.name, senders), "the clone")
+    os.kill(sender, signal.SIGSTOP)
+    try:
+        lab.sql(primary.name, "CREATE DATABASE twin TEMPLATE model"
+                + ("" if is_default else " STRATEGY file_copy"))
+        lab.sql(model, "INSERT INTO cold VALUES (1)")
+        lab.sql(model, "CHECKPOINT")
+    finally:
+        os.kill(sender, signal.SIGCONT)
+    lab.wait_until_healthy()
+    assert lab.sql(f"{dsn(node.address)} dbname=twin", COUNT) == [(0,)]
+    assert "trying again: a database was created" in node.log.read_text()
+    assert "may have wrong rows" not in node.log.read_text()
 
 
 @pytest.mark.long
