@@ -40,7 +40,9 @@ static enum status read_into(
     conf_postgresql_read(
         &effective->postgresql, &tree, conf, tuning_apply(&tree, &effective->dynamic, size_own()),
         known);
-    conf_tls_imply(conf, effective->dynamic.standby_cluster.active, &tree, &effective->postgresql);
+    conf_tls_imply(
+        conf, effective->dynamic.standby_cluster.active && !effective->dynamic.shared_authority,
+        &tree, &effective->postgresql);
     effective->parameters = effective->dynamic.postgresql == NULL
                                 ? NULL
                                 : tree_get(effective->dynamic.postgresql, "parameters");

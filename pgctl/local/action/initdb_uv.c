@@ -29,8 +29,6 @@
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
 
-#define SQL_BYTES ((size_t)1024 * 1024)
-
 /* --- 1. An empty directory. --- */
 
 static void password_path(const struct files *files, char path[FILES_PATH_SIZE])
@@ -415,25 +413,6 @@ static enum status work_write(struct job *job, struct err *err)
     return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
 }
 
-/* Lines of bootstrap.pg_hba for the file that initdb made; NULL if there are none. */
-static char *print_first_lines(const struct local *local)
-{
-    const struct node *list = local->conf->bootstrap.pg_hba;
-    char *lines;
-    struct text text;
-
-    if (list == NULL) {
-        return NULL;
-    }
-    lines = malloc(SQL_BYTES);
-    ASSERT(lines != NULL);
-    text_init(&text, lines, SQL_BYTES);
-    for (const struct node *at = list->first; at != NULL; at = at->next) {
-        text_addf(&text, "%s\n", node_text(at) != NULL ? node_text(at) : "");
-    }
-    return lines;
-}
-
 /* When somebody asks why there are no replicas, this is the first thing to know. */
 static void warn_of_lines(const struct local *local)
 {
@@ -459,7 +438,7 @@ static void write_files(struct local *local)
     warn_of_lines(local);
     job = local_conf_job(local, job_next_step);
     job->work = work_write;
-    job->text = print_first_lines(local);
+    job->text = action_print_first_hba(local);
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_PRIMARY;
     job_submit_action(job);

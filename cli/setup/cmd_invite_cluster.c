@@ -1,0 +1,166 @@
+/*
+ * The command invite-cluster: lets the nodes of another site in, and tells `setup --standby-of`
+ * there what a copy of this cluster must share with it.
+ */
+#include <ctype.h>
+#include <stdio.h>
+
+#include "cli/cmd.h"
+#include "cli/kit/cluster.h"
+#include "cli/kit/meet/invite.h"
+#include "cli/kit/node_sys.h"
+#include "cli/kit/plan/neighbours.h"
+#include "cli/member.h"
+#include "cli/setup/server.h"
+#include "conf/hba.h"
+#include "conf/tree_json.h"
+
+struct invitation {
+    struct this_node node;
+    struct node *offer; /* See standby.c. Its "nodes" has the addresses of both sites as keys. */
+};
+
+static enum status let_in(
+    struct ctl *ctl, const struct node *config, struct node *patch, void *context, struct err *err)
+{
+    struct invitation *job = context;
+    const struct conf_postgresql *own = &job->node.postgresql;
+    const struct node *old = tree_get(config, "postgresql.pg_hba");
+    const struct conf_user *users[] = {&own->replication, &own->superuser, &own->rewind_user};
+    const bool has_tls = job->node.file.conf.tls.node_file != NULL;
+    struct node *lines = tree_list(&ctl->tree);
+    struct node *known = tree_map(&ctl->tree);
+    char from[HBA_ADDRESS_SIZE];
+
+    this_node_apply(&job->node, config);
+    if (old == NULL || hba_lines(own) == NULL || !tree_equal(old, hba_lines(own))) {
+        return ERR(err, REFUSED, "first move all of pg_hba to postgresql.pg_hba, with edit-config");
+    }
+    SERVER_EACH (config, "postgresql.pg_hba") {
+        ctl_put_true(ctl, known, at->text);
+    }
+    /* The method md5 asks for SCRAM, unless the role has an MD5 password. */
+    SERVER_EACH (job->offer, "nodes") {
+        for (size_t i = 0; i < ARRAY_SIZE(users) && users[i]->username != NULL; i++) {
+            const char *line = server_print(
+                ctl, "host%s %s %s %s %s", has_tls ? "ssl" : "", i == 0 ? "replication" : "all",
+                users[i]->username, hba_address(at->key, from), member_field(job->offer, "method"));
+
+            tree_append(lines, member_flag(known, line) ? NULL : tree_string(&ctl->tree, line));
+            ctl_put_true(ctl, known, line);
+        }
+    }
+    SERVER_EACH (config, "postgresql.pg_hba") {
+        tree_append(lines, tree_copy(&ctl->tree, at));
+    }
+    server_put(ctl, patch, "postgresql.pg_hba", lines);
+    server_put(ctl, job->offer, SERVER_OFFERED "postgresql", tree_get(config, "postgresql"));
+    server_put(ctl, job->offer, SERVER_OFFERED "postgresql.pg_hba", lines);
+    if (has_tls) {
+        ctl_put_true(ctl, patch, "shared_authority");
+        server_put(ctl, job->offer, SERVER_OFFERED "shared_authority", patch->last);
+    }
+    return cluster_check_free(config, NULL, err);
+}
+
+static bool make_offer(struct ctl *ctl, struct invitation *job, const struct node *cluster)
+{
+    static const char *const shared[] = {
+        "postgresql.authentication", "postgresql.parameters", "tls"};
+    const struct server server = {
+        .ctl = ctl, .user = job->node.postgresql.superuser, .dir = job->node.postgresql.data_dir};
+    const struct node *needs = server_list_needs(&server);
+    const char *hosts = "";
+    struct plan_node node;
+
+    job->offer = needs == NULL
+                     ? NULL
+                     : server_ask(
+                           &server, "postgres",
+                           "SELECT json_build_object('major', "
+                           "current_setting('server_version_num')::int / 10000,"
+                           " 'method', CASE WHEN bool_or(rolpassword ~ '^md5') THEN 'md5' ELSE "
+                           "'scram-sha-256' END,"
+                           " 'port', current_setting('port'), 'nodes', '{}'::json) FROM pg_authid");
+    if (job->offer == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(shared); i++) {
+        server_put(
+            ctl, job->offer, server_print(ctl, "settings.%s", shared[i]),
+            tree_get(job->node.file.conf.root, shared[i]));
+    }
+    SERVER_EACH (cluster, "members") {
+        neighbours_read_member(at, &node);
+        if (!member_is_witness(at) && node.address[0] != '\0') {
+            hosts = server_print(ctl, "%s%s%s", hosts, *hosts == '\0' ? "" : ",", plan_host(&node));
+            ctl_put_text(ctl, tree_child_mutable(job->offer, "nodes"), node.address, "false");
+        }
+    }
+    server_put(ctl, job->offer, "needs", needs);
+    server_put_text(ctl, job->offer, SERVER_OFFERED "standby_cluster.host", hosts);
+    server_put(
+        ctl, job->offer, SERVER_OFFERED "standby_cluster.port", tree_get(job->offer, "port"));
+    return true;
+}
+
+int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
+{
+    static struct invitation job;
+    struct meeting meeting = {0};
+    const struct options_spec specs[] = {MEETING_OPTION(&meeting)};
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    struct meeting_call how = {
+        .command = "--standby-of",
+        .secret = "the passwords of PostgreSQL, and the authority's key",
+        .arrived = "has accepted"};
+    struct node *patch = tree_map(&ctl->tree);
+    struct node *cluster = NULL;
+    struct plan_node node;
+    char slot[64];
+    struct err err;
+
+    if (!call.ok || call.count < 2) {
+        return ctl_call_usage(&call, "invite-cluster [OPTION]... CLUSTER NAME=ADDRESS...");
+    }
+    if (plan_check_name(call.words[0], &err) != STATUS_OK ||
+        meeting_read_code(&meeting, &err) != STATUS_OK ||
+        this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||
+        ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK ||
+        cluster_check_versions(ctl, "0.5.0", true, "cannot invite", &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (job.node.file.conf.witness || text_equal(call.words[0], job.node.file.conf.scope) ||
+        !invite_find_own_address(job.node.file.conf.root, meeting.address, IP_TEXT_SIZE)) {
+        return ctl_error("give the new cluster a name of its own, on a node with a PostgreSQL");
+    }
+    if (!make_offer(ctl, &job, cluster)) {
+        return CTL_FAILED;
+    }
+    for (int i = call.count - 1; i > 0; i--) {
+        if (invite_read_node(call.words[i], &node, &err) != STATUS_OK) {
+            return ctl_fail(&err);
+        }
+        ctl_put_true(ctl, tree_child_mutable(job.offer, "nodes"), node.address);
+        how.command = server_print(ctl, "%s %s", call.words[i], how.command);
+    }
+    how.command = server_print(ctl, "setup --cluster %s %s", call.words[0], how.command);
+    text_copy_cut(slot, sizeof slot, server_print(ctl, "cluster_%s", call.words[0]));
+    for (char *at = slot; *at != '\0'; at++) {
+        *at = (char)(isalnum((unsigned char)*at) ? tolower((unsigned char)*at) : '_');
+    }
+    server_put_text(ctl, job.offer, "address", meeting.address);
+    server_put_text(ctl, job.offer, "cluster", call.words[0]);
+    server_put_text(ctl, job.offer, SERVER_OFFERED "standby_cluster.primary_slot_name", slot);
+    server_put_text(ctl, patch, server_print(ctl, "slots.%s.type", slot), "physical");
+    meeting_add(&meeting, node.name, node.address, ctl->text.data);
+    /* The slot comes last, because one that nobody uses fills the disk. */
+    if (cluster_edit(ctl, let_in, &job, &err) != STATUS_OK ||
+        tree_json_print(job.offer, 0, &ctl->text, &err) != STATUS_OK ||
+        meeting_open(&meeting, &how, &err) != STATUS_OK ||
+        cluster_patch(ctl, patch, NULL, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)printf("pg_hba lets that site in, and the slot %s keeps WAL for it.\n", slot);
+    return CTL_OK;
+}

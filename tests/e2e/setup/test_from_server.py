@@ -1,0 +1,226 @@
+"""`setup --from-server`, by the lines of docs/from-server.md."""
+
+import contextlib
+import signal
+
+import pytest
+
+import manual
+import one_server
+import shipped
+from empty_machine import members, wait_for, wait_until_whole
+from host import ROOT
+from one_server import CONTENT, DATA, ETC, begin, finish, line_of, refuse, sql, succeed
+from operation_driver import steps_of
+
+SETUP = line_of("from-server", "--from-server")
+CHECK = line_of("from-server", "--check")
+JOIN = line_of("from-server", "join")
+UNDO = line_of("from-server", "--undo")
+ALONE = manual.here("pgbatonctl setup n1=10.0.0.1 --tls --force --from-server")
+FILES = f"cd {ETC}; md5sum *.conf* conf.d/* {DATA}/*.conf*"
+STARTED = "SELECT pg_postmaster_start_time()"
+OURS = """SELECT rolname FROM pg_roles WHERE rolname ~ 'pgbaton';
+          SELECT slot_name FROM pg_replication_slots WHERE slot_name <> 'barman'"""
+
+# The daemon, --tls, --backup and --tune set these, or PostgreSQL works them out.
+OF_THE_CLUSTER = set("""
+    config_file data_directory hba_file ident_file external_pid_file cluster_name
+    restart_after_crash wal_log_hints wal_keep_size synchronous_standby_names primary_conninfo
+    primary_slot_name ssl_cert_file ssl_key_file archive_mode archive_command restore_command
+    archive_timeout shared_buffers effective_cache_size maintenance_work_mem recovery_init_sync_method
+    max_parallel_workers max_parallel_workers_per_gather max_parallel_maintenance_workers
+    wal_retrieve_retry_interval
+    wal_buffers shared_memory_size shared_memory_size_in_huge_pages
+""".split())
+
+
+@contextlib.contextmanager
+def shop(*others):
+    with one_server.machines("n1", *others) as machines:
+        one_server.install_postgresql(machines[0])
+        one_server.make_shop(machines[0])
+        yield machines
+
+
+def state(machine):
+    return (succeed(machine, FILES), sql(machine, CONTENT), one_server.parameters(machine),
+            sql(machine, OURS))
+
+
+def test_a_server_becomes_a_cluster_that_survives_its_loss():
+    with shop("n2", "n3") as machines:
+        n1, n2, n3 = machines
+        one_server.install_postgresql(n2)
+        debians = f"find {DATA} {ETC} -printf '%p %T@'"
+        untouched = succeed(n2, debians)
+        _, content, parameters, _ = state(n1)
+
+        with one_server.writing(n1.net, manual.here("host=10.0.0.1 sslmode=disable")) as first:
+            one_server.wait_for_an_order(n1)
+            setup, code = begin(n1, SETUP, "y\n")
+            succeed(n2, JOIN, code)
+            wait_for(lambda: "no connection to peer" in (n2.log() or ""), "daemon on n2")
+            setup.send_signal(signal.SIGINT)
+            setup.communicate(timeout=one_server.PATIENCE)
+            setup, code = begin(n1, f"env PGBATONCTL_KILL_AT=before:stop {SETUP}")
+            succeed(n3, JOIN, code)
+            setup.communicate(timeout=one_server.PATIENCE)
+            wait_for(lambda: "nobody can be primary" in n2.log() + n3.log(), "cluster without n1")
+            succeed(n1, SETUP)
+            assert wait_until_whole(machines)[0] is n1
+            one_server.wait_for_an_order(n1)
+        assert first.count("broken") == 1
+        assert sql(n1, "TABLE carts") == "7"
+        assert not one_server.differences(parameters, n1) - OF_THE_CLUSTER
+        assert "is disabled" in refuse(n1, "pg_ctlcluster 15 main start")
+        password = n1.settings()["postgresql"]["authentication"]["superuser"]["password"]
+        assert password not in succeed(n1, f"cat /var/log/postgresql/* {DATA}/pg_stat_tmp/*")
+        started = sql(n1, STARTED)
+        succeed(n1, SETUP)
+        assert sql(n1, STARTED) == started
+
+        one_server.wait_for_a_backup(n1)
+        with one_server.writing(n1.net, f"host={shipped.VIP}") as second:
+            one_server.wait_for_an_order(n1)
+            n1.net.cut("n1")
+            n1.cut_power()
+            primary = one_server.wait_for_role([n2, n3], "Leader")
+            one_server.wait_for_an_order(primary)
+        assert {*first, *second} - {"broken"} <= one_server.orders(primary)
+        assert sql(primary, CONTENT) == content
+        assert not one_server.differences(parameters, primary) - OF_THE_CLUSTER
+        assert "barman" in sql(primary, "TABLE pg_replication_slots")
+        succeed(primary, f"{one_server.PSQL[0]} -U app shop -c 'TABLE orders'")  # By pg_ident.
+        assert succeed(n2, debians) == untouched
+        one_server.check_a_restore(primary)
+
+
+@pytest.mark.long
+def test_bad_input_is_named_and_changes_nothing():
+    reload = "pg_ctlcluster 15 main reload"
+    restart = "pg_ctlcluster 15 main restart"
+    more = f"{ETC}/conf.d/z.conf"
+    with shop() as (n1,):
+        before = state(n1)
+        for spoil, mend, words in (
+            ("pg_ctlcluster 15 main stop", "pg_ctlcluster 15 main start", "PostgreSQL runs"),
+            (f"touch {DATA}/patroni.dynamic.json", f"rm {DATA}/patroni.dynamic.json", "`adopt`"),
+            (f"echo work_mem=much >{more}; echo jit=7 >>{more}", f"rm {more}", "z.conf, line 2"),
+            (f"echo jit=off >{more}; touch -d tomorrow {more}", f"rm {more}", "reload the server"),
+            (f"echo app >{ETC}/users; echo local all @users peer >>{ETC}/pg_hba.conf; {reload}",
+             f"sed -i /@users/d {ETC}/pg_hba.conf; {reload}", "put the content in its place"),
+            (f"sed -i '1i local all all reject' {ETC}/pg_hba.conf; {reload}",
+             f"sed -i 1d {ETC}/pg_hba.conf; {reload}", "local all postgres peer"),
+            (f"echo synchronous_standby_names=s >{more}; {reload}", f"rm {more}; {reload}",
+             "empty synchronous_standby_names"),
+            (f"echo \"ssl_key_file='server.key'\" >{more}; {reload}", f"rm {more}; {reload}",
+             "move the key"),
+            (f"printf 'archive_mode=on\\narchive_command=true' >{more}; {restart}",
+             f"rm {more}; {restart}", "leave out --backup"),
+            ("mount -t tmpfs none /usr/share/postgresql/15/extension",
+             "umount /usr/share/postgresql/15/extension", "hstore.control"),
+            (f"touch {DATA}/standby.signal; {restart}", f"rm {DATA}/standby.signal; {restart}",
+             "it is a standby"),
+        ):
+            succeed(n1, spoil)
+            assert words in refuse(n1, CHECK)
+            succeed(n1, mend)
+        sql(n1, "CREATE ROLE pgbaton")
+        assert "rename the role" in refuse(n1, CHECK)
+        sql(n1, "DROP ROLE pgbaton")
+        assert "PostgreSQL runs" in refuse(n1, f"{SETUP} /var/lib --check")
+        assert "leave out --postgresql" in refuse(n1, f"{CHECK} --postgresql 17")
+        assert "restarts once" in succeed(n1, CHECK)
+        assert "restarts once" in refuse(n1, f"{SETUP} {DATA}", "n\n")
+        assert succeed(n1, "find /srv/backup /etc /var/lib -name '*pgbaton*'") == ""
+        assert f"{DATA} has a database" in refuse(n1, SETUP.removesuffix("--from-server"))
+        assert state(n1) == before
+
+
+@pytest.mark.long
+def test_join_names_what_it_lacks_and_only_the_newest_data_are_given_back():
+    german = "mount --bind /srv/backup/locale /usr/lib/locale"
+    with shop("n2", "n3") as machines:
+        n1, n2, n3 = machines
+        succeed(n1, "cp -r /usr/lib/locale /srv/backup; cd /srv/backup/locale;"
+                    f" cp -r C.utf8 de_DE.utf8; {german}")
+        sql(n1, "CREATE COLLATION de (locale = 'de_DE.utf8'); CREATE TABLE t (t text COLLATE de)")
+        before = state(n1)
+        setup, code = begin(n1, SETUP.replace(" --tls", ""), "y\n")
+        hidden = "/usr/share/postgresql/15/extension /var/lib/postgresql"
+        succeed(n2, f"for d in {hidden}; do mount -t tmpfs -o size=1m none $d; done")
+        said = refuse(n2, JOIN, code)
+        for words in ("hstore.control", "locale de_DE.utf8", "lacks room", one_server.KEY):
+            assert words in said
+        succeed(n2, f"umount {hidden}")
+        for machine in (n2, n3):
+            one_server.make_certificate(machine)
+            succeed(machine, f"{german}; {JOIN}", code)
+        finish(setup)
+        wait_until_whole(machines)
+
+        succeed(n1, "pgbatonctl switchover --candidate n2 --force")
+        wait_until_whole(machines)
+        sql(n2, "INSERT INTO orders VALUES (42)")
+        assert "switchover --candidate n1" in refuse(n1, f"{UNDO} --force")
+        succeed(n1, "pgbatonctl reinit ha n1 --force --wait")
+        wait_until_whole(machines)
+        succeed(n1, "pgbatonctl switchover --candidate n1 --force")
+        wait_until_whole(machines)
+        succeed(n1, UNDO, "y\n")
+        sql(n1, "INSERT INTO orders VALUES (43)")
+        assert (state(n1), one_server.orders(n1)) == (before, {"42", "43"})
+        assert shipped.VIP not in succeed(n1, "ip address")
+        wait_for(lambda: members(n2)["n1"]["State"] != "running", "news of the end")
+        for machine in (n2, n3):
+            assert sql(machine, "SELECT pg_is_in_recovery()") == "t"
+            succeed(machine, UNDO, "y\n")
+
+
+@pytest.mark.long
+def test_it_goes_on_or_back_after_a_power_cut_at_each_step():
+    with shop() as (n1,):
+        before = state(n1)
+        for step in steps_of("cli/setup/server_move_sys.c", "table"):
+            for goes_on in (True, False):
+                refuse(n1, f"PGBATONCTL_KILL_AT=after:{step} {ALONE}")
+                n1.cut_power()
+                n1.boot()
+                succeed(n1, "rm -f /run/postgresql/.s.*")
+                assert (n1.run("pg_ctlcluster", "15", "main", "start")[0] == 0) == (step == "roles")
+                if goes_on:
+                    succeed(n1, ALONE)
+                    assert members(n1)["n1"]["Role"] == "Leader"
+                    refuse(n1, f"PGBATONCTL_KILL_AT=undone:{step} {UNDO} --force")
+                elif step == "daemon":
+                    assert "No primary answers" in refuse(n1, f"{UNDO} --force")
+                succeed(n1, f"{UNDO} --force; rm -rf /var/lib/*.undone-* /etc/*/*.undone-*", "y\n")
+                assert state(n1) == before, (step, goes_on)
+
+
+@pytest.mark.long
+def test_a_server_by_hand_keeps_its_port_and_its_command_line():
+    data, there = "/var/lib/postgresql/db", "port=5544 dbname=postgres"
+    pg_ctl = " ".join((*one_server.AS_POSTGRES, f"/usr/lib/postgresql/15/bin/pg_ctl -D {data}"))
+    with one_server.machines("n1") as (n1,):
+        succeed(n1, f"{pg_ctl} init -o -N; {pg_ctl} start -l {data}.log"
+                    " -o '-p 5544 -c work_mem=5MB -c wal_level=minimal -c max_wal_senders=0'")
+        files = succeed(n1, f"md5sum {data}/*.conf*")
+        succeed(n1, f"{ALONE} {data}")
+        assert sql(n1, "SHOW work_mem; SHOW wal_level", there) == "5MB\nreplica"
+        assert ":5544" in succeed(n1, "cat /etc/pgbaton/haproxy.cfg")
+        succeed(n1, UNDO, "y\n")
+        assert sql(n1, "SHOW work_mem; SHOW wal_level", there) == "5MB\nminimal"
+        assert succeed(n1, f"md5sum {data}/*.conf*") == files
+
+
+def test_after_a_purge_the_server_starts_and_takes_writes():
+    with one_server.machines("n1") as (n1,):
+        succeed(n1, manual.here("pgbatonctl setup n1=10.0.0.1 --tls"))
+        one_server.wait_for_role([n1], "Leader")
+        succeed(n1, f"systemctl stop pgbaton; sh {next(ROOT.glob('debian/*postrm'))} purge")
+        way_out = manual.lines(manual.section("install", "Remove pgbaton"))
+        succeed(n1, " ".join((*one_server.AS_POSTGRES, "sh -e")),
+                "\n".join(("cd /var/lib/postgresql/15/ha", *way_out)))
+        assert sql(n1, "CREATE TABLE t (); SHOW ssl", "postgres") == "on"
