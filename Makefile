@@ -258,7 +258,7 @@ e2e-install: deps deb rpm
 	@$(call install_packages,machines)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q \
-		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py)
+		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py sources.py)
 
 # The commands of the README, each in an empty Debian 12, from a clone of what is committed.
 e2e-fresh:

@@ -39,6 +39,7 @@ ctl_command cmd_pause;
 ctl_command cmd_resume;
 ctl_command cmd_demote_cluster;
 ctl_command cmd_promote_cluster;
+ctl_command cmd_invite_cluster;
 ctl_command cmd_show_config;
 ctl_command cmd_edit_config;
 ctl_command cmd_state;

@@ -222,6 +222,10 @@ static const struct help {
      {"resume --wait"},
      "It starts a PostgreSQL that you have stopped, and restarts a replica that you have started. "
      "What was written on a replica that you have promoted by hand is discarded."},
+    {"invite-cluster",
+     "Lets the nodes of a second site in, shows a code for `setup --standby-of`, and makes a slot.",
+     {"invite-cluster b b1=10.2.0.1 b2=10.2.0.2 b3=10.2.0.3"},
+     "That site gets the passwords of PostgreSQL and the secret of the certificate authority."},
     {"demote-cluster",
      "Turns this cluster into a standby cluster, which replicates from another cluster or from "
      "its WAL archive. Use it to move the primary to that cluster, or when a lost cluster is back.",

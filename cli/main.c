@@ -44,6 +44,7 @@ static const struct command_row {
     {"remove",          cmd_remove,          "delete the state of a stopped cluster on this node"},
     {"pause",           cmd_pause,           "switch automatic failover off"                     },
     {"resume",          cmd_resume,          "switch automatic failover on"                      },
+    {"invite-cluster",  cmd_invite_cluster,  "let a second site become a standby cluster"        },
     {"demote-cluster",  cmd_demote_cluster,  "turn the cluster into a standby of another one"    },
     {"promote-cluster", cmd_promote_cluster, "give a standby cluster a primary of its own"       },
     {"show-config",     cmd_show_config,     "print the cluster's configuration"                 },

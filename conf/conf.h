@@ -384,6 +384,7 @@ struct conf_dynamic {
     bool synchronous_mode_strict;
     bool manage_synchronized_standby_slots;
     int synchronous_cross_site; /* The place among its words. */
+    bool shared_authority;
     bool strict_reads;
     int64_t synchronous_node_count;
     int64_t maximum_lag_on_syncnode_bytes; /* 0, -1: no limit. */

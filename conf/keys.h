@@ -583,6 +583,9 @@
       "false", NULL, RELOAD,                                                                       \
       "With true, the subscriber of a slot with failover gets a commit only when all synchronous " \
       "replicas have it. It needs synchronous_mode, and PostgreSQL 17 or later.")                  \
+    X("shared_authority", "", BOOL, shared_authority, "", "false", NULL, RELOAD,                   \
+      "With true the other site has the same tls.authority_secret, so the nodes verify servers "   \
+      "even in a standby cluster. invite-cluster sets it for both sites.")                         \
     X("strict_reads", "", BOOL, strict_reads, "", "false", NULL, RELOAD,                           \
       "With synchronous_mode a lost primary is replaced before its lease has ended, and for that " \
       "time it may still be read. With true the next primary waits.")                              \

@@ -103,7 +103,9 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     }
     settings->joins_only = daemon->joins_only;
     settings->witness = conf->witness;
-    settings->can_bootstrap = conf->bootstrap.present;
+    /* With this method of `setup`, the data come from a node that may start later. */
+    settings->can_bootstrap =
+        conf->bootstrap.present && !text_equal(conf->bootstrap.method, "existing_data");
     settings->custom_bootstrap = conf->bootstrap.custom != NULL;
     settings->novote = conf->tags.novote;
     settings->nofailover = conf->tags.nofailover || conf->tags.novote;

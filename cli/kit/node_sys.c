@@ -74,7 +74,9 @@ void this_node_apply(struct this_node *node, const struct node *config)
     problems_init(&problems);
     conf_dynamic_read(&node->dynamic, tree, config, &problems);
     conf_postgresql_read(&node->postgresql, tree, conf, node->dynamic.postgresql, &problems);
-    conf_tls_imply(conf, node->dynamic.standby_cluster.active, tree, &node->postgresql);
+    conf_tls_imply(
+        conf, node->dynamic.standby_cluster.active && !node->dynamic.shared_authority, tree,
+        &node->postgresql);
 }
 
 bool this_node_was_member(const char *store_dir)

@@ -328,7 +328,7 @@ enum status choice_plan(
             settle_password(ctl, "postgresql.authentication.replication.password");
     }
     for (char **word = choice->nodes; *word != NULL; word++) {
-        if (add_node(plan, *word, err) != STATUS_OK) {
+        if (*word != choice->data_dir && add_node(plan, *word, err) != STATUS_OK) {
             return err->status;
         }
     }

@@ -22,6 +22,8 @@ struct choice {
     bool tunes;
     bool checks;
     bool force;
+    bool from_server;
+    const char *standby_of;
     const char *from_backup;
     const char *stanza;
     const char *to;

@@ -14,6 +14,7 @@
 #include "cli/kit/plan/tuner.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/prompt_sys.h"
+#include "cli/setup/server.h"
 #include "conf/tree_yaml.h"
 
 struct join {
@@ -33,7 +34,7 @@ static enum status keep(void *owner, char *text, struct err *err)
         welcome_other(ctl, job->root, job->config, err) != STATUS_OK) {
         return err->status;
     }
-    return settle_write(ctl, job->root, text, SETTLE_ALONE, err);
+    return server_join(ctl, job->root, text, err);
 }
 
 static bool is_same_machine(const char *host, const char *other)

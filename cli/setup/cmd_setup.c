@@ -16,8 +16,8 @@
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
+#include "cli/setup/server.h"
 #include "cli/setup/setup.h"
-#include "cli/setup/undo_sys.h"
 #include "conf/size_sys.h"
 
 #define SIZES_MS 60000
@@ -63,6 +63,10 @@ static int choose_source(void *argument)
          settle_read_own(job->ctl, &choice->earlier, &err) != STATUS_OK)) {
         return ctl_fail(&err);
     }
+    if (server_choose(job) != CTL_OK ||
+        (choice->standby_of != NULL && choice->earlier == NULL && standby_choose(job) != CTL_OK)) {
+        return CTL_FAILED;
+    }
     return source_is_due(job) ? from_backup_choose(job) : CTL_OK;
 }
 
@@ -96,6 +100,14 @@ static int check_machine(void *argument)
     struct setup *job = argument;
     struct err err;
 
+    if (job->choice.earlier == NULL &&
+        (job->choice.from_server || job->choice.standby_of != NULL)) {
+        return job->choice.from_server ? server_check(job) : standby_check(job);
+    }
+    if (job->choice.standby_of != NULL &&
+        tree_get(job->choice.earlier, "bootstrap.dcs.standby_cluster") == NULL) {
+        return ctl_error("this machine is a node of another cluster; first run `setup --undo`");
+    }
     if (!source_is_due(job)) {
         return job->choice.checks
                    ? ctl_error(
@@ -112,6 +124,9 @@ static int prepare_backups(void *argument)
     struct setup *job = argument;
     struct err err;
 
+    if (job->choice.from_server && job->choice.earlier == NULL && server_accept(job) != CTL_OK) {
+        return CTL_FAILED;
+    }
     if (source_is_due(job) && from_backup_keeps_stanza(job)) {
         return from_backup_take_stanza(job);
     }
@@ -171,8 +186,14 @@ static int write_settings(void *argument)
     if (source_is_due(job)) {
         return source_bring(job);
     }
-    return settle_write(ctl, job->root, NULL, SETTLE_ALONE, &err) == STATUS_OK ? CTL_OK
-                                                                               : ctl_fail(&err);
+    if (job->choice.standby_of != NULL && standby_accept(job) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return settle_write(
+               ctl, job->root, NULL, job->choice.from_server ? SETTLE_BESIDE : SETTLE_ALONE,
+               &err) == STATUS_OK
+               ? CTL_OK
+               : ctl_fail(&err);
 }
 
 /* Beside the settings, and not where the programs look for them: there may be others already. */
@@ -255,7 +276,7 @@ static int start(void *argument)
     if (!is_again && job->plan.node_count > 1) {
         advise_ttl(job->ctl);
     }
-    return settle_start(job->ctl);
+    return job->choice.from_server ? CTL_OK : settle_start(job->ctl);
 }
 
 static int invite_others(void *argument)
@@ -265,12 +286,16 @@ static int invite_others(void *argument)
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < job->plan.node_count; i++) {
-        if (i != job->plan.self) {
+        if (i != job->plan.self && !(job->choice.from_server && job->choice.earlier != NULL &&
+                                     server_has_joined(&job->plan.nodes[i]))) {
             others[count++] = job->plan.nodes[i];
         }
     }
-    return count == 0 ? CTL_OK
-                      : invite(job->ctl, &job->meeting, others, count, job->choice.earlier != NULL);
+    if (count > 0 &&
+        invite(job->ctl, &job->meeting, others, count, job->choice.earlier != NULL) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return job->choice.from_server ? server_start_cluster(job) : CTL_OK;
 }
 
 static enum status survey_planned(const struct setup *job, struct survey *survey, struct err *err)
@@ -379,6 +404,12 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "backup", 0, &choice->backup, "DIR",
             "pgBackRest makes backups into this directory, which all nodes share"),
         OPTION_VALUE("data-dir", 0, &choice->data_dir, "DIR", "where PostgreSQL keeps its data"),
+        OPTION_FLAG(
+            "from-server", 0, &choice->from_server,
+            "begin with the server that runs here; its data directory may follow"),
+        OPTION_VALUE(
+            "standby-of", 0, &choice->standby_of, "ADDRESS",
+            "follow the cluster on whose node `invite-cluster` waits"),
         OPTION_VALUE(
             "from-backup", 0, &choice->from_backup, "DIR",
             "begin with the data of these backups, or of those that pgbackrest.conf names"),
@@ -399,30 +430,34 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "superuser", 0, &choice->superuser, "ROLE",
             "a superuser that they have; default postgres"),
         OPTION_FLAG(
-            "check", 0, &choice->checks, "with --from-backup: only check, and change nothing"),
+            "check", 0, &choice->checks, "with a source of data: only check, and change nothing"),
         MEETING_OPTION(&job.meeting),
         OPTION_FLAG(
             "undo", 0, &undoes,
             "stop this node and move its files aside, so that it can begin anew"),
-        OPTION_FLAG(
-            "force", 0, &choice->force, "with --undo or --lost: do not ask whether this is meant"),
+        OPTION_FLAG("force", 0, &choice->force, "with --undo, --lost or --from-server: do not ask"),
     };
     struct operation operation;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    const int sources =
+        choice->from_server + (choice->standby_of != NULL) + (choice->from_backup != NULL);
 
-    if (!call.ok ||
+    if (!call.ok || sources > 1 ||
         (undoes ? call.count > 0 || choice->checks : call.count == 0 && !prompt_is_terminal()) ||
-        (!undoes && choice->from_backup == NULL && (choice->force || choice->checks))) {
+        (!undoes && sources == 0 && (choice->force || choice->checks))) {
         return ctl_call_usage(&call, usage);
     }
     if (source_recall(&job) != CTL_OK) {
         return CTL_FAILED;
     }
     if (undoes) {
-        return job.source.is_recalled ? source_undo(&job) : undo_setup(ctl, choice->force);
+        return job.source.is_recalled ? source_undo(&job) : server_undo(ctl, choice->force);
     }
     if (call.count == 0 && !choice_ask(ctl, choice, &job.plan)) {
         return CTL_FAILED;
+    }
+    for (int i = 0; i < call.count && choice->from_server; i++) {
+        choice->data_dir = call.words[i][0] == '/' ? call.words[i] : choice->data_dir;
     }
     choice->nodes = call.words;
     operation_init(&operation, &kind, ctl, NULL, &job);

@@ -9,6 +9,7 @@
 #include "cli/kit/node_sys.h"
 #include "cli/kit/plan/proxies.h"
 #include "cli/kit/plan/settle.h"
+#include "cli/kit/run_sys.h"
 #include "cli/kit/server_sys.h"
 #include "cli/kit/swap_sys.h"
 #include "cli/kit/watchdog_sys.h"
@@ -141,6 +142,9 @@ static enum status move_aside(
 
 static enum status stop(const struct undo *undo, struct err *err)
 {
+    const char *const argv[] = {
+        "sh", "-ec", "p=$(head -1 postmaster.pid); kill -INT $p; tail --pid=$p -f /dev/null", NULL};
+    const struct run halt = {.argv = argv, .user = undo->data_dir, .dir = undo->data_dir};
     const enum status status = place_stop(PRODUCT_NAME, err);
 
     if (this_node_runs(undo->store_dir)) {
@@ -150,10 +154,8 @@ static enum status stop(const struct undo *undo, struct err *err)
                          "a daemon runs here that systemd has not started; stop it first");
     }
     /* In a pause the daemon leaves it running. */
-    return undo->data_dir != NULL && server_may_run(undo->data_dir)
-               ? ERR(err, REFUSED,
-                     "PostgreSQL still runs in \"%s\"; stop it with pg_ctl, and run this again",
-                     undo->data_dir)
+    return undo->data_dir != NULL && server_may_run(undo->data_dir) && run_process(&halt, err) != 0
+               ? err->status
                : STATUS_OK;
 }
 

@@ -28,6 +28,7 @@ nav:
       - docs/install.md
       - docs/automation.md
       - docs/containers.md
+      - docs/from-server.md
       - docs/patroni.md
       - docs/faq.md
   - Tasks:

@@ -939,7 +939,8 @@ enum status files_restore_backups(const struct files *files, const char *user, s
     return status;
 }
 
-enum status files_prepend_hba(const struct files *files, const char *lines, struct err *err)
+static enum status prepend(
+    const struct files *files, const char *name, const char *lines, struct err *err)
 {
     char *text = NULL;
     enum status status;
@@ -947,14 +948,28 @@ enum status files_prepend_hba(const struct files *files, const char *lines, stru
     files_act_begin(files);
     status = make_config_dir(files, err);
     if (status == STATUS_OK) {
-        status = read_in(files->config_dir, "pg_hba.conf", &text, NULL, err);
+        status = read_in(files->config_dir, name, &text, NULL, err);
     }
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
-        status = write_joined(files, "pg_hba.conf", lines, text == NULL ? "" : text, err);
+        status = write_joined(files, name, lines, text == NULL ? "" : text, err);
     }
     files_act_end(files);
     free(text);
     return status;
+}
+
+enum status files_prepend_hba(const struct files *files, const char *lines, struct err *err)
+{
+    return prepend(files, "pg_hba.conf", lines, err);
+}
+
+enum status files_inherit_access(const struct files *files, const char *lines, struct err *err)
+{
+    static const char head[] = "# The lines below have come from another cluster.";
+
+    return prepend(files, "pg_ident.conf", head, err) == STATUS_OK
+               ? files_prepend_hba(files, lines == NULL || lines[0] == '\0' ? head : lines, err)
+               : err->status;
 }
 
 enum status files_let_in(

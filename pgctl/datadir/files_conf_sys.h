@@ -118,6 +118,11 @@ MUST_CHECK enum status files_take_libraries(
 MUST_CHECK enum status files_restore_backups(
     const struct files *files, const char *user, struct err *err);
 
+/* After a clone of another cluster, its access files become the user's own, after `lines`, which
+ * may be NULL. Otherwise those of its initdb would come back, and let no replica in. */
+MUST_CHECK enum status files_inherit_access(
+    const struct files *files, const char *lines, struct err *err);
+
 /*
  * Puts the lines of `bootstrap.pg_hba` into pg_hba.conf. They come before the other lines, because
  * the first line that fits a connection decides.

@@ -246,9 +246,10 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
 static void put_postgresql(struct tree *tree, struct node *root, const struct plan *plan)
 {
     const char *host = plan_host(&plan->nodes[plan->self]);
+    const char *port = plan->port != NULL ? plan->port : POSTGRESQL_PORT;
 
-    put(tree, root, "postgresql.listen", "*:" POSTGRESQL_PORT);
-    tree_put_path(tree, root, "postgresql.connect_address", address(tree, host, POSTGRESQL_PORT));
+    tree_put_path(tree, root, "postgresql.listen", address(tree, "*", port));
+    tree_put_path(tree, root, "postgresql.connect_address", address(tree, host, port));
     put(tree, root, "postgresql.data_dir", plan->data_dir);
     put(tree, root, "postgresql.bin_dir", plan->bin_dir);
     put(tree, root, "postgresql.authentication.superuser.username", superuser(plan));

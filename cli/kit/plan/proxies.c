@@ -1,5 +1,6 @@
 #include "cli/kit/plan/proxies.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/embed.h"
@@ -59,10 +60,15 @@ void proxies_add_haproxy(const struct plan *plan, struct text *out)
     for (const char *line = haproxy_sample; *line != '\0'; line = next_line(line)) {
         struct server server;
         struct server next;
+        char rest[128];
 
         if (!read_server(line, &server)) {
             text_add_bytes(out, line, (size_t)(next_line(line) - line));
             continue;
+        }
+        if (plan->port != NULL) {
+            (void)snprintf(rest, sizeof rest, ":%s %.99s", plan->port, next_word(server.port));
+            server.port = rest;
         }
         for (uint32_t i = 0; i < plan->node_count && !read_server(next_line(line), &next); i++) {
             if (!plan->nodes[i].witness) {
@@ -136,7 +142,8 @@ void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
             plan->databases_file);
     } else if (plan->vip != NULL) {
         text_addf(
-            out, "[databases]\n* = host=%.*s port=5432\n", (int)strcspn(plan->vip, "/"), plan->vip);
+            out, "[databases]\n* = host=%.*s port=%s\n", (int)strcspn(plan->vip, "/"), plan->vip,
+            plan->port != NULL ? plan->port : "5432");
     } else {
         text_add(
             out,

@@ -145,7 +145,7 @@ static enum status check_left(const struct conf *conf, struct err *err)
                      "\"%s\" has files already, and a new node begins without data. If nobody "
                      "needs them, remove them. \"setup --data-dir\" chooses another place, such as "
                      "a subdirectory, "
-                     "and " PRODUCT_NAME " --generate-config takes over a PostgreSQL with its data",
+                     "and \"setup --from-server\" takes over a PostgreSQL with its data",
                      data_dir);
 }
 

@@ -59,6 +59,7 @@
 #define BASEBACKUP_TRIES 2
 #define RETRY_MS         1000
 #define ROOM_EVERY_MS    5000
+#define HBA_BYTES        ((size_t)1 << 20)
 #define MEGABYTE         (UINT64_C(1) << 20)
 
 enum old_files {
@@ -162,6 +163,24 @@ void action_end_with_look(struct local *local)
     job_submit_action(job_new(local, work_look, after_last_look));
 }
 
+char *action_print_first_hba(const struct local *local)
+{
+    const struct node *list = local->conf->bootstrap.pg_hba;
+    char *lines;
+    struct text text;
+
+    if (list == NULL) {
+        return NULL;
+    }
+    lines = malloc(HBA_BYTES);
+    ASSERT(lines != NULL);
+    text_init(&text, lines, HBA_BYTES);
+    for (const struct node *at = list->first; at != NULL; at = at->next) {
+        text_addf(&text, "%s\n", node_text(at) != NULL ? node_text(at) : "");
+    }
+    return lines;
+}
+
 struct finish_args {
     struct files_look look;
     struct pg_position record_at;
@@ -226,6 +245,9 @@ static enum status work_finish(struct job *job, struct err *err)
         status =
             files_restore_backups(&job->files, job->settings.hba == NULL ? job->text : NULL, err);
     }
+    if (status == STATUS_OK && args->is_foreign && job->settings.own_hba) {
+        status = files_inherit_access(&job->files, job->memory, err);
+    }
     /* The copy of the source's record says what its WAL contains; the directory is a new one. */
     files_look_at(&job->files, &args->look);
     job->record = args->look.record;
@@ -276,6 +298,7 @@ static void finish_clone(struct local *local)
     job->work = work_finish;
     job->text = strdup(local->conf->postgresql.replication.username);
     ASSERT(job->text != NULL);
+    job->memory = action_print_first_hba(local);
     args->is_foreign = local->action.upstream.remote;
     args->is_base_backup = !local->clone->is_custom;
     args->source_lacks = local->clone->source_lacks;

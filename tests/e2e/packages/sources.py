@@ -51,7 +51,7 @@ def test_debian_leaves_the_server_alone_until_it_is_given_back(hosts):
     before = state(n1)
     succeed(n1, ALONE.replace("--tls", f"--vip {shipped.VIP}/24"))
     started = sql(n1, STARTED)
-    succeed(n1, "systemctl restart postgresql; dpkg-reconfigure postgresql-15")  # As an update does.
+    succeed(n1, "systemctl restart postgresql; dpkg-reconfigure postgresql-15")  # Like an update.
     assert n1.machine.service("ActiveState", UNIT) == "inactive"
     assert sql(n1, STARTED) == started
 
@@ -84,11 +84,12 @@ def test_a_server_becomes_a_cluster_and_fails_over(hosts):
     assert not one_server.differences(parameters, primary) - OF_THE_CLUSTER
 
 
-def assert_is_a_copy(hosts):
+def assert_is_a_copy(hosts, content=CONTENT):
     primary, copy = wait_until_whole(hosts[:3])[0], hosts[3]
-    assert sql(copy, CONTENT) == sql(primary, CONTENT)
+    assert sql(copy, content) == sql(primary, content)
     assert one_server.orders(copy) == one_server.orders(primary)
-    assert not one_server.differences(one_server.parameters(primary), copy) - OF_THE_CLUSTER
+    changed = one_server.differences(one_server.parameters(primary), copy) - OF_THE_CLUSTER
+    assert not changed, changed
 
 
 def test_a_second_site_is_promoted_and_restores(hosts):
@@ -110,5 +111,6 @@ def test_the_backups_give_a_copy_and_a_restore(hosts):
     succeed(primary, "pgbatonctl pgbackrest check")  # This archives the newest WAL.
     succeed(n4, line_of("from-backup", "--copy"))
     wait_for(lambda: empty_machine.members(n4).get("s1", {}).get("Role") == "Leader", "copy")
-    assert_is_a_copy(hosts)
+    # The copy's own two roles have new passwords.
+    assert_is_a_copy(hosts, CONTENT.replace("^pgbaton", "^(pgbaton|postgres|replicator)"))
     one_server.check_a_restore(primary)

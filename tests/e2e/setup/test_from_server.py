@@ -28,9 +28,9 @@ OF_THE_CLUSTER = set("""
     config_file data_directory hba_file ident_file external_pid_file cluster_name
     restart_after_crash wal_log_hints wal_keep_size synchronous_standby_names primary_conninfo
     primary_slot_name ssl_cert_file ssl_key_file archive_mode archive_command restore_command
-    archive_timeout shared_buffers effective_cache_size maintenance_work_mem recovery_init_sync_method
+    archive_timeout shared_buffers effective_cache_size maintenance_work_mem
     max_parallel_workers max_parallel_workers_per_gather max_parallel_maintenance_workers
-    wal_retrieve_retry_interval
+    wal_retrieve_retry_interval recovery_init_sync_method
     wal_buffers shared_memory_size shared_memory_size_in_huge_pages
 """.split())
 
