@@ -39,7 +39,7 @@ LOGS = lab.ROOT / "build/bench/application-logs"
 BEGIN = "<!-- `make bench BENCH=--application` writes from here. -->\n"
 END = "<!-- `make bench BENCH=--application` writes to here. -->\n"
 OVERHEAD = "overhead"
-USUAL_SYSTEMS = ["pgbaton", "patroni-fastest"]
+USUAL_SYSTEMS = ["pgbaton", "pgbaton-bare", "patroni-fastest"]
 USUAL_WAYS = ["address", "haproxy", "pgbouncer"]
 # All in seconds.
 CAP = 45  # Patroni's failover, the checks of its HAProxy and the pauses of a pool fit into it.
@@ -54,6 +54,7 @@ class Fault(NamedTuple):
     repair: Callable[[Deployment, str], None] | None = None
     is_planned: bool = False
     is_silent: bool = False  # The other nodes learn of it only because the primary says nothing.
+    meanwhile: Callable[[Deployment, str], contextlib.AbstractContextManager[None]] | None = None
 
 
 FAULTS = {
@@ -62,7 +63,15 @@ FAULTS = {
     "crash": Fault("crash of PostgreSQL", Deployment.crash),
     "switchover": Fault("switchover", lambda system, old: system.switch_over(old), is_planned=True),
     "reboot": Fault("reboot", Deployment.shut_down, Deployment.power_on, is_planned=True),
+    "restart": Fault("restart", lambda system, old: system.restart(old), is_planned=True),
 }
+FAULTS |= {
+    f"{name}-slow": fault._replace(
+        title=f"{fault.title}, slow archive", meanwhile=Deployment.slow_archive)
+    for name, fault in FAULTS.items() if fault.is_planned
+}
+FAULTS["power-backup"] = FAULTS["power"]._replace(
+    title="power cut in a backup", meanwhile=Deployment.backups)
 
 Cell = tuple[str, str]  # A way and a driver.
 
@@ -91,6 +100,7 @@ def arguments(words: list[str]) -> argparse.Namespace:
         parser.error("--runs and --cap: the least is 1")
     if options.report and not RESULTS.exists():
         parser.error(f"--report: there is no {RESULTS}; measure first")
+    options.names_ways = bool(options.ways)
     options.is_whole = not (options.systems or options.ways or options.drivers or options.faults)
     for name, usual in (("systems", USUAL_SYSTEMS), ("ways", USUAL_WAYS),
                         ("drivers", DRIVERS), ("faults", [*FAULTS, OVERHEAD])):
@@ -159,6 +169,8 @@ def measure(
     cluster.checkpoint()
     old = cluster.wait_for_primary()
     with concurrent.futures.ThreadPoolExecutor(1) as thread, contextlib.ExitStack() as undo:
+        if fault.meanwhile is not None:
+            undo.enter_context(fault.meanwhile(deployment, old))
         applications = start_applications(deployment, cells, old, folder, undo)
         logs = breakdown.Logs(cluster)
         undo.callback(logs.keep, folder)
@@ -291,7 +303,9 @@ def measure_all(options: argparse.Namespace, results: Result, save: Callable[[],
                 save()
         for name in [name for name in options.faults if name != OVERHEAD] * options.runs:
             for (way, cells), system in itertools.product(groups(options), chosen):
-                if system.offers(way):
+                # The archive and a backup delay all ways alike, so one of them is enough.
+                is_wanted = options.names_ways or way == "haproxy" or not FAULTS[name].meanwhile
+                if system.offers(way) and is_wanted:
                     system.run(name, cells)
                     save()
 
@@ -358,6 +372,8 @@ def prepare(options: argparse.Namespace) -> None:
     subprocess.run([lab.ROOT / "tests/install-packages.sh", *lists], check=True)
     if "release" in options.systems:
         systems.release_daemon()
+    if "patroni-fastest" in options.systems:
+        systems.newest_patroni()
     if "jdbc" in options.drivers:
         pools.compile_java()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

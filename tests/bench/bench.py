@@ -6,6 +6,7 @@ build/bench/details.md. A scenario that fails is part of the result.
 
 With --production it measures the conditions of a large server instead; see production.py.
 With --application it measures what real drivers and pools see; see `--application --help`.
+With --backups it measures backups and restores; see `--backups --help`.
 """
 
 import argparse
@@ -26,6 +27,7 @@ os.environ["TZ"] = "UTC"
 time.tzset()
 
 import application  # noqa: E402
+import backups  # noqa: E402
 import diverged  # noqa: E402
 import figures  # noqa: E402
 import floor  # noqa: E402
@@ -39,21 +41,21 @@ import systems  # noqa: E402
 OUT = lab.ROOT / "build/bench"
 PAGE = lab.ROOT / "docs/performance.md"
 IDLE = "idle"
+PGBENCH = "pgbench"
 IDLE_SECONDS = 60
 PATRONI_IDLE_SECONDS = 30
 # Seconds for the scenarios of one system; what does not fit is left out.
-BUDGET_PER_RUN = 150
-QUORUM_BUDGET_PER_RUN = 260
-PATRONI_BUDGET_PER_RUN = 300
+BUDGET_PER_RUN = 400
+PATRONI_BUDGET_PER_RUN = 500
 
 
 def arguments():
-    small = [s.name for s in scenarios.SCENARIOS] + [diverged.NAME, IDLE]
+    small = [s.name for s in scenarios.SCENARIOS] + [diverged.NAME, IDLE, PGBENCH]
     large = [condition.name for condition in production.CONDITIONS]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--production", action="store_true",
                         help="the conditions of a large server, beside "
-                        "Patroni at its fastest; a run takes at most 12 minutes. Only --runs, "
+                        "Patroni at its fastest; a run takes at most 15 minutes. Only --runs, "
                         "--only, --systems, --budget and --report apply")
     parser.add_argument("--runs", type=int,
                         help="of each scenario (default 5, and 1 with --production)")
@@ -81,8 +83,6 @@ def arguments():
     for name in options.only:
         if name not in known:
             parser.error(f"--only: there is no scenario {name}; choose from {', '.join(known)}")
-    if options.production and any(name.endswith("-quorum") for name in options.systems or []):
-        parser.error("--systems: with --production the condition sets the mode; leave out -quorum")
     if options.runs is None:
         options.runs = 1 if options.production else 5
     if options.runs < 1:
@@ -116,14 +116,14 @@ def extras(found, name, only):
         found["settings"] = cluster.settings_text
         if not only or IDLE in only:
             guarded(found, IDLE, lambda: figures.idle(cluster, seconds))
+        if name == "pgbaton" and (not only or PGBENCH in only):
+            guarded(found, PGBENCH, lambda: figures.pgbench(cluster))
         if only:
-            return
-        if name.endswith("-quorum"):  # Here the daemons do most beside the commits.
-            guarded(found, "commits", lambda: figures.commits(cluster))
             return
         for request in figures.REQUESTS:
             guarded(found, request, lambda: figures.requests_per_second(cluster, request))
         if name == "pgbaton":
+            guarded(found, "commits", lambda: figures.commits(cluster))
             guarded(found, "decisions", lambda: figures.decisions(cluster))
             guarded(found, "fdatasync", lambda: figures.plain_fdatasync(cluster.dir))
 
@@ -134,9 +134,6 @@ def runs_and_budget(name, options):
     if name.startswith("patroni"):
         runs = options.patroni_runs
         return runs, options.patroni_budget or PATRONI_BUDGET_PER_RUN * runs
-    if name.endswith("-quorum"):
-        runs = options.runs if options.only else min(options.runs, 3)
-        return runs, options.budget or QUORUM_BUDGET_PER_RUN * runs
     return options.runs, options.budget or BUDGET_PER_RUN * options.runs
 
 
@@ -147,7 +144,7 @@ def sizes(options):
 def sizes_for(name, options):
     """A rewind does not depend on the mode. Large databases take long, and only our time for them
     is held against that by hand."""
-    if name.endswith("-quorum"):
+    if name in ("pgbaton-bare", "async"):
         return []
     return sizes(options) if name == "pgbaton" else sizes(options)[:1]
 
@@ -181,6 +178,7 @@ def install_patroni():
         [str(lab.ROOT / "tests/install-packages.sh"), str(lab.ROOT / "packages/patroni.txt")],
         check=True,
     )
+    systems.newest_patroni()
 
 
 def failures(results):
@@ -222,6 +220,8 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     if "--application" in sys.argv:
         return application.main([word for word in sys.argv[1:] if word != "--application"], PAGE)
+    if "--backups" in sys.argv:
+        return backups.main([word for word in sys.argv[1:] if word != "--backups"], PAGE)
     options = arguments()
     if options.production:
         return at_production_size(options)
@@ -231,7 +231,7 @@ def main():
     if options.with_patroni:
         install_patroni()
     asked = {"pgbaton": True, "release": options.with_release, "patroni": options.with_patroni}
-    wanted = options.systems or [name for name in systems.SYSTEMS if asked[name.split("-")[0]]]
+    wanted = options.systems or [name for name in systems.SYSTEMS if asked.get(name.split("-")[0])]
     shutil.rmtree(OUT / "logs", ignore_errors=True)
     begun = time.monotonic()
     results = {"machine": machine.describe(), "systems": {}}

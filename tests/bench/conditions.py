@@ -73,12 +73,13 @@ def large(make: Any) -> Iterator[Any]:
             wal.parent.mkdir()
             lab.own_by_postgres(wal.parent)
             old = yaml.safe_load(node.settings_file.read_text())["bootstrap"]
+            lines = old["dcs"]["postgresql"].get("pg_hba") or ["local all all peer", *old["pg_hba"]]
+            # Thousands of log-ins with a password would take most of the run.
+            hba = [f"host all idle {lab.net.SUBNET}0/24 trust", *lines]
             node.change_settings({
                 "bootstrap": {
-                    "dcs": {"postgresql": {"parameters": PARAMETERS}},
+                    "dcs": {"postgresql": {"parameters": PARAMETERS, "pg_hba": hba}},
                     "initdb": [*old["initdb"], {"waldir": str(wal)}],
-                    # Thousands of log-ins with a password would take most of the run.
-                    "pg_hba": [f"host all idle {lab.net.SUBNET}0/24 trust", *old["pg_hba"]],
                 },
                 "postgresql": {
                     "basebackup": [{"waldir": str(wal)}, {"checkpoint": "fast"}],
@@ -230,6 +231,10 @@ def fill_segment(run: Run) -> None:
     run.cluster.wait_until_replicated(replayed=True)
 
 
+def slow_archive(run: Run) -> None:
+    run.undo.enter_context(run.cluster.slow_archive())
+
+
 def narrow_links(run: Run) -> None:
     fill_segment(run)
     for name in run.cluster.nodes:
@@ -327,14 +332,14 @@ class Condition:
     before: Callable[[Run], None] = nothing  # Before the usual throughput is measured.
     then: Callable[[Run], None] = nothing  # Between that and the fault.
     work: str = ""  # What each transaction does beside its row.
-    quorum: bool = False
     start_timeout: int | None = None
 
 
 CONDITIONS = [
-    Condition("outage", "quorum; all links down for 1 s", cut_links, quorum=True),
-    Condition("narrow", "quorum, 30 Mbit/s; switchover", switch_over, narrow_links, quorum=True),
-    Condition("far", "quorum, 80 ms; switchover", switch_over, long_links, quorum=True),
+    Condition("outage", "all links down for 1 s", cut_links),
+    Condition("archive", "slow archive; switchover", switch_over, slow_archive),
+    Condition("narrow", "30 Mbit/s; switchover", switch_over, narrow_links),
+    Condition("far", "80 ms; switchover", switch_over, long_links),
     Condition(
         "slow_sync", f"a sync of the Raft log takes {SYNC_MS} ms; primary lost", lose_node,
         slow_syncs,

@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import secrets
+import shlex
 import shutil
 import signal
 import subprocess
@@ -18,12 +19,18 @@ import lab
 import net
 import pooler
 import pools
+import repository
 import scenarios
+import shipped
 import systems
 
 ADDRESS = f"{net.SUBNET}50"
 MAX_CONNECTIONS = 2200  # The sessions of overhead.py need them.
 PATRONI_HAPROXY = pathlib.Path("/usr/share/doc/patroni/examples/haproxy.cfg")
+# Those with which conf/haproxy.cfg finds the primary.
+OUR_CHECKS = "inter 200ms fastinter 50ms downinter 40ms fall 2 rise 1"
+SHIPPED = "those of `setup --vip ADDRESS --pgbouncer --tls --backup DIR --tune`, with quorum"
+BARE = "those of `setup --vip ADDRESS --pgbouncer`, with quorum"
 
 WAYS = {
     "address": "floating address",
@@ -55,6 +62,14 @@ class Deployment(abc.ABC):
     @abc.abstractmethod
     def switch_over(self, old: str) -> None:
         """Returns when the change is done."""
+
+    @abc.abstractmethod
+    def restart(self, name: str) -> None:
+        """Returns when its PostgreSQL runs again."""
+
+    @abc.abstractmethod
+    def backup_command(self, name: str) -> list[str]:
+        """Makes a full backup on this primary."""
 
     @abc.abstractmethod
     def stop_services(self, name: str) -> None:
@@ -112,6 +127,22 @@ class Deployment(abc.ABC):
             self.cluster.wait_for(self.cluster._haproxy_has_checked, "HAProxy's first checks")
             yield
 
+    @contextlib.contextmanager
+    def slow_archive(self, _primary: str) -> Iterator[None]:
+        with self.cluster.slow_archive():
+            yield
+
+    @contextlib.contextmanager
+    def backups(self, primary: str) -> Iterator[None]:
+        """One follows the other, because the database is small. power_on() ends the last one."""
+        if self.cluster.repository:
+            before = self.cluster.repository.labels()
+            loop = f"for i in $(seq 100); do {shlex.join(self.backup_command(primary))}; done"
+            with (self.cluster.dir / "backups.log").open("a") as log:
+                self.cluster.net.popen(primary, ["sh", "-c", loop], stdout=log, stderr=log)
+            self.cluster.wait_for(lambda: self.cluster.repository.labels() != before, "a backup")
+        yield
+
     # --- Faults, and their repair ---
 
     def cut_link(self, name: str) -> None:
@@ -156,6 +187,13 @@ def systemctl() -> str:
     return re.sub(r"caps=\+\S+", "caps=+" + ",+".join(names), empty_machine.SYSTEMCTL)
 
 
+def mount_repository(machine: Any) -> None:
+    """pgBackRest has its own defaults, and not those that make the tests quick."""
+    shipped.prepare_machine(machine)
+    file = machine.root / "etc/pgbackrest.conf"
+    file.write_text(file.read_text().replace(repository.OPTIONS, "[global]\n"))
+
+
 class SetupLab(systems.QuorumLab):
     """Its superuser has the password that `setup` has chosen."""
 
@@ -169,13 +207,14 @@ class SetupLab(systems.QuorumLab):
 
 
 class Baton(Deployment):
-    """What `setup --vip --pgbouncer` and `join` of one build make on empty machines."""
+    """What `setup` and `join` of one build make on empty machines."""
 
     ways = tuple(WAYS)
     steady_seconds = systems.STEADY_SECONDS
 
-    def __init__(self, build: pathlib.Path) -> None:
-        super().__init__(SetupLab(), "those of `setup --vip ADDRESS --pgbouncer`, with quorum")
+    def __init__(self, build: pathlib.Path, is_shipped: bool = True) -> None:
+        super().__init__(SetupLab(), SHIPPED if is_shipped else BARE)
+        self.is_shipped = is_shipped
         self.build = build
         self.machines: dict[str, Any] = {}
 
@@ -189,6 +228,10 @@ class Baton(Deployment):
         self._set_up()
         first = self.machines["n1"]
         settings = first.settings()
+        if self.is_shipped:
+            shipped.trust(self.cluster, first.run("pgbatonctl", "tls", "authority")[1])
+            self.cluster.repository = repository.Repository(
+                self.cluster.dir / "repository", settings["scope"])
         self.cluster.password = settings["postgresql"]["authentication"]["superuser"]["password"]
         for name, node in self.cluster.nodes.items():
             root = self.machines[name].root
@@ -216,19 +259,28 @@ class Baton(Deployment):
             shutil.copy(self.build / program, programs)
         (programs / "systemctl").write_text(systemctl())
         (programs / "systemctl").chmod(0o755)
+        systems.slow_archive.install(programs)
+        self.cluster.wrappers = programs
         code = secrets.token_hex(16)
-        for name, node in self.cluster.nodes.items():
-            machine = empty_machine.Machine(self.cluster.net, name, node.dir / "machine", programs)
+        for name in self.cluster.nodes:
+            machine = self.new_machine(name)
             (machine.root / "run/code").write_text(code)
             (machine.root / "etc/pgbouncer").mkdir()
             self.machines[name] = machine
 
+    def new_machine(self, host: str) -> Any:
+        root = self.cluster.dir / f"{host}-machine"
+        machine = empty_machine.Machine(self.cluster.net, host, root, self.cluster.dir / "bin")
+        mount_repository(machine)
+        return machine
+
     def _set_up(self) -> None:
         nodes = self.cluster.nodes
         code = ("--code-file", "/run/code")
+        parts = ("--tls", "--backup", shipped.BACKUP, "--tune") if self.is_shipped else ()
         setup = self.machines["n1"].popen(
             "pgbatonctl", "setup", *(f"{name}={node.address}" for name, node in nodes.items()),
-            "--vip", f"{ADDRESS}/24", "--pgbouncer", *code)
+            "--vip", f"{ADDRESS}/24", "--pgbouncer", *parts, *code)
         said = ""
         for line in setup.stdout:
             said += line
@@ -252,6 +304,14 @@ class Baton(Deployment):
     def switch_over(self, old: str) -> None:
         self.run(old, "pgbatonctl", "switchover", "--leader", old, "--force")
 
+    def restart(self, name: str) -> None:
+        scope = self.machines[name].settings()["scope"]
+        self.run(name, "pgbatonctl", "restart", scope, name, "--force")
+
+    def backup_command(self, name: str) -> list[str]:
+        program = str(self.cluster.dir / "bin/pgbatonctl")
+        return list(self.machines[name].inside(program, "backup", "now", "--full"))
+
     def stop_services(self, name: str) -> None:
         self.run(name, "systemctl", "stop", "pgbaton")
         file = self.machines[name].root / "run/pgbouncer.pid"
@@ -261,17 +321,18 @@ class Baton(Deployment):
     def start_services(self, name: str) -> None:
         self.machines[name].cut_power()
         self.machines[name].boot()
+        mount_repository(self.machines[name])
         self.run(name, "systemctl", "enable", "--now", "pgbaton")
         self._start_pgbouncer(name)
 
 
 class Patroni(Deployment):
-    """At its fastest, with vip-manager and the file for HAProxy that comes with it."""
+    """At its fastest, with vip-manager and its own file for HAProxy, which checks as ours does."""
 
     ways = ("address", "haproxy")
 
     def __init__(self) -> None:
-        cluster = systems.PatroniLab(systems.PATRONI_FASTEST)
+        cluster = systems.FullPatroniLab(systems.PATRONI_FASTEST)
         super().__init__(cluster, cluster.settings_text)
         self.vip_managers: dict[str, Any] = {}
 
@@ -291,6 +352,11 @@ class Patroni(Deployment):
 
     def haproxy_file(self) -> str:
         text = PATRONI_HAPROXY.read_text()
+        for old, new in ((r"inter \S+ fall \d+ rise \d+", OUR_CHECKS),
+                         (r"timeout check \S+", "timeout check 1s"),
+                         (r"timeout connect \S+", "timeout connect 2s")):
+            text, count = re.subn(old, new, text)
+            assert count == 1, f"{PATRONI_HAPROXY} has no line with {old}"
         lines = list(re.finditer(r"^ *server \S+ \S+ (.*) port \d+\n?", text, re.MULTILINE))
         options = f"{lines[0][1]} port {lab.REST_PORT}"
         servers = "".join(f"    server {name} {node.address}:{lab.POSTGRES_PORT} {options}\n"
@@ -299,6 +365,12 @@ class Patroni(Deployment):
 
     def switch_over(self, old: str) -> None:
         scenarios.switch_over(self.cluster, old)
+
+    def restart(self, name: str) -> None:
+        scenarios.restart(self.cluster, name)
+
+    def backup_command(self, name: str) -> list[str]:
+        return list(self.cluster.backup_command(name))
 
     def stop_services(self, name: str) -> None:
         for process in (self.cluster.nodes[name].daemon, self.vip_managers[name],
@@ -323,6 +395,7 @@ class Patroni(Deployment):
 # The names are those of systems.SYSTEMS, which has their titles.
 SYSTEMS: dict[str, Callable[[], Deployment]] = {
     "pgbaton": lambda: Baton(lab.BUILD),
+    "pgbaton-bare": lambda: Baton(lab.BUILD, is_shipped=False),
     "release": lambda: Baton(pathlib.Path(systems.release_daemon()[0]).parent),
     "patroni-fastest": Patroni,
 }

@@ -87,6 +87,7 @@ def measure(
         for statement in fill(gigabytes):
             cluster.sql(primary, statement)
             cluster.wait_until_replicated(replayed=True)
+            cluster.wait_until_archived()
         for number in range(1, runs + 1):
             cluster.wait_until_ready()
             found.append(rejoin(cluster, log_folder / f"{NAME}-{gigabytes:g}-{number}"))

@@ -2,11 +2,11 @@
 
 import base64
 import contextlib
-import http.client
 import json
 import mmap
 import os
 import pathlib
+import re
 import signal
 import statistics
 import subprocess
@@ -21,6 +21,8 @@ REQUESTS = ("GET /primary", "OPTIONS /primary", "GET /cluster", "GET /patroni", 
 COMMITS = 100
 LATENCY_TURNS = 5
 LATENCY_SECONDS = 2
+PGBENCH_TURNS = 6
+PGBENCH_SECONDS = 10
 WRK_SCRIPT = """
 wrk.method = "%s"
 function done(summary, latency, requests)
@@ -136,9 +138,7 @@ def decisions(cluster):
     """
     node = cluster.nodes[cluster.wait_for_primary()]
     token = base64.b64encode(f"{lab.API_USER}:{lab.API_PASSWORD}".encode()).decode()
-    with cluster.net.inside("client"):
-        connection = http.client.HTTPConnection(node.address, lab.REST_PORT, timeout=10)
-        connection.connect()
+    connection = cluster.http(node.name)
 
     def call(method, change=None):
         body = json.dumps(change) if change else None
@@ -210,3 +210,25 @@ def commits(cluster):
             with without_daemons(cluster):
                 insert(times["without"])
     return {name: quantiles(found) for name, found in times.items()}
+
+
+def pgbench(cluster):
+    """Transactions a second of the same servers and archive, with and without the daemons."""
+    primary = cluster.wait_for_primary()
+
+    def run(*options):
+        with cluster.net.inside("client"):
+            return lab.net.run(str(lab.POSTGRES_PROGRAMS / "pgbench"), *options,
+                               lab.dsn(cluster.nodes[primary].address))
+
+    def rate(kind):
+        cluster.checkpoint()
+        cluster.sql(primary, "SELECT pg_switch_wal()")  # So each turn archives the same amount.
+        cluster.wait_until_ready()
+        with without_daemons(cluster) if kind == "without" else contextlib.nullcontext():
+            return float(re.search(r"tps = (\S+)", run("-c4", f"-T{PGBENCH_SECONDS}"))[1])
+
+    run("--initialize", "--quiet", "--scale=4")
+    kinds = ["with", "without"]  # The tables age, so each kind comes first in every other turn.
+    return [{kind: rate(kind) for kind in (kinds[::-1] if turn % 2 else kinds)}
+            for turn in range(PGBENCH_TURNS)]

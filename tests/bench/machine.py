@@ -48,6 +48,6 @@ def describe():
         "postgresql": package("postgresql-15"),
         "haproxy": package("haproxy"),
         "wrk": package("wrk"),
-        "patroni": package("patroni"),
+        "pgbackrest": package("pgbackrest"),
         "etcd": package("etcd-server"),
     }

@@ -44,12 +44,12 @@ SHARE = 0.9
 # All in seconds.
 LIMIT = 40  # From the end of the writes until they and the throughput are back.
 REFUSED = 5  # After an error as the answer to a switchover, until the primary has changed anyway.
-SETUP = 90
+SETUP = 150
 CONDITION = 150
 CALM = 11  # By then a daemon has given back the memory that its start needed.
 RECOVERY = 40  # After that a new cluster is quicker.
 LEAST = 15  # No condition begins with less time than this.
-BUDGET = 350  # For one run of one system. What a system does not need goes to the next one.
+BUDGET = 450  # For one run of one system. What a system does not need goes to the next one.
 RESERVE = 0.85  # A system that needs more leaves at least this share to each that follows.
 
 
@@ -146,14 +146,14 @@ def outcomes(run: Run, condition: Condition, found: Result, writers: list[Any]) 
     if "gap" in found:
         query = "SELECT count(*) FROM bench WHERE alone AND writer = ANY (%s)"
         [(alone,)] = run.cluster.sql(new, query, [writer.writer for writer in writers])
-        if condition.quorum and alone:
+        if alone:
             yield "then commits waited for no replica"
         if lost := sum(writer.lost(run.cluster) for writer in writers):
             yield f"{lost} commits lost"
 
 
 def measure(cluster: Any, condition: Condition, name: str, folder: pathlib.Path) -> Result:
-    cluster.configure(condition.quorum, condition.start_timeout)
+    cluster.configure(condition.start_timeout)
     work = "CREATE OR REPLACE FUNCTION work() RETURNS void LANGUAGE sql AS %s"
     cluster.sql(None, work, condition.work)
     cluster.checkpoint()
@@ -244,7 +244,7 @@ class System:
         with contextlib.ExitStack() as stack:
             with at_most(self.left(SETUP), cluster):
                 cluster.start()
-                cluster.wait_until_healthy()
+                cluster.wait_until_ready()
                 self.found["settings"] = cluster.settings_text
                 changed = time.monotonic()
                 if "idle" not in self.found:

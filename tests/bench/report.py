@@ -59,7 +59,7 @@ def floor_of(results, name, scenario):
     if not parts or not all(parts):
         return "-"
     own = seconds(sum(statistics.median(part) for part in parts))
-    return f"ttl + {own}" if BY_NAME[scenario].lease and not name.endswith("-quorum") else own
+    return f"ttl + {own}" if BY_NAME[scenario].lease and name == "async" else own
 
 
 def counted(runs):
@@ -135,6 +135,10 @@ def summary(results):
         counts = [len(runs(system, name)) for name in TITLES]
         return f"{min(counts)} to {max(counts)}" if min(counts) < max(counts) else max(counts)
 
+    def share(system):
+        turns = has(system, "pgbench") or []
+        return median_and_range([100 * turn["with"] / turn["without"] for turn in turns])
+
     def checks(system):
         figure = has(system, "GET /primary")
         return f"{figure['per_second']:,.0f}" if figure else "-"
@@ -150,6 +154,7 @@ def summary(results):
         ["runs of each fault", *map(count_runs, systems)],
         ["idle: memory of a node, MB", *(idle_cost(s, "rss", 1e6, 0) for s in systems)],
         ["idle: % of a core", *(idle_cost(s, "cpu_percent", 1, 2) for s in systems)],
+        ["pgbench: % of the throughput without the daemons", *map(share, systems)],
         ["`GET /primary` a second", *map(checks, systems)],
     ]
     measured = [row for row in rows if set(row[1:]) != {"-"}]
@@ -235,7 +240,7 @@ def machine_text(results):
     versions = ", ".join(
         f"{title} {m[key]}" for title, key in (
             ("PostgreSQL", "postgresql"), ("HAProxy", "haproxy"), ("wrk", "wrk"),
-            ("Patroni", "patroni"), ("etcd", "etcd"),
+            ("pgBackRest", "pgbackrest"), ("etcd", "etcd"),
         ) if m.get(key)
     )
     settings = "".join(
@@ -247,8 +252,7 @@ def machine_text(results):
         f"- {m['cores']} cores ({m['cpu']}), {m['memory']} of memory, Linux {m['kernel']}, "
         f"{m['filesystem']}; load average at the start {m['load']:.2f}.\n"
         f"- {versions}.\n"
-        f"- Data checksums, and asynchronous replication except where \"quorum\" stands, with these "
-        f"settings:\n{settings}"
+        f"- Data checksums, and these settings:\n{settings}"
     )
 
 
@@ -291,10 +295,7 @@ def details(results):
     ours = results["systems"].get("pgbaton", {})
     parts = ["# Measurements\n", machine_text(results), "## Method\n", METHOD]
     parts += ["## Write gap under pgbaton\n", gap_table(results, "pgbaton")]
-    quorum = results["systems"].get("pgbaton-quorum")
-    if quorum:
-        parts += ["### With synchronous commits\n", gap_table(results, "pgbaton-quorum")]
-    others = [name for name in results["systems"] if not name.startswith("pgbaton")]
+    others = [name for name in results["systems"] if name != "pgbaton"]
     for name in others:
         parts += [f"## {results['systems'][name]['title']}\n", gap_table(results, name)]
     parts += ["## PostgreSQL's floor\n", floor_table(results)]
@@ -304,7 +305,7 @@ def details(results):
     parts += ["## Where the time goes\n",
               "Medians, from the logs of all nodes. Each step is the first line of its kind after the\n"
               "fault. The first write is that of the client *any host*.\n", breakdowns(ours)]
-    if quorum:
-        parts.append(breakdowns(quorum, ", quorum"))
+    if bare := results["systems"].get("pgbaton-bare"):
+        parts.append(breakdowns(bare, ", bare"))
     parts += ["## Failures\n", failure_text(results)]
     return "\n".join(parts)

@@ -34,16 +34,22 @@ CLIENT_KERNEL = re.findall(r"^(net\.ipv4\.\w+) = (\d+)$",
 
 # `heal` lets the old node in again; `lease`: the old primary's has to run out first;
 # `unnoticed`: clients must not notice anything; `before` runs after the checkpoint;
-# `lasts`: the fault is healed after this many seconds, whether clients write or not.
+# `lasts`: the fault is healed after this many seconds, whether clients write or not;
+# `is_slow`: the archive is.
 Scenario = collections.namedtuple(
-    "Scenario", "name title fault load heal floor lease unnoticed before lasts",
-    defaults=(False, None, (), False, False, None, 0),
+    "Scenario", "name title fault load heal floor lease unnoticed before lasts is_slow",
+    defaults=(False, None, (), False, False, None, 0, False),
 )
 
 
 def switch_over(cluster, old):
     status, text = cluster.rest(old, "/switchover", "POST", {"leader": old}, timeout=GAP_DEADLINE)
     assert status == 200, f"switchover refused: {status} {text}"
+
+
+def restart(cluster, old):
+    status, text = cluster.rest(old, "/restart", "POST", {}, timeout=GAP_DEADLINE)
+    assert status == 200, f"restart refused: {status} {text}"
 
 
 def kill_postmaster(cluster, old):
@@ -104,6 +110,9 @@ SCENARIOS = [
         "switchover_load", "switchover under pgbench", switch_over, load=True,
         floor=("stop_load", "promote_load"),
     ),
+    Scenario("switchover_slow", "switchover, slow archive", switch_over, is_slow=True),
+    Scenario("restart", "restart of the primary", restart),
+    Scenario("restart_slow", "restart of the primary, slow archive", restart, is_slow=True),
     Scenario("postmaster", "postmaster killed, idle", kill_postmaster, floor=("crash_idle",)),
     Scenario(
         "postmaster_load", "postmaster killed under pgbench", kill_postmaster, load=True,
@@ -120,6 +129,10 @@ SCENARIOS = [
     Scenario(
         "daemon_stop", "daemon of the primary stopped", stop_daemon, heal=start_node,
         floor=("stop_idle", "promote_idle"),
+    ),
+    Scenario(
+        "daemon_stop_slow", "daemon of the primary stopped, slow archive", stop_daemon,
+        heal=start_node, is_slow=True,
     ),
     Scenario(
         "daemon_kill", "daemon of the primary killed -9 and restarted", restart_killed_daemon,
@@ -266,6 +279,8 @@ def measure(cluster, scenario, number, log_folder):
     if scenario.before:
         scenario.before(cluster, old)
     with contextlib.ExitStack() as stack:
+        if scenario.is_slow:
+            stack.enter_context(cluster.slow_archive())
         if scenario.load:
             stack.enter_context(cluster.pgbench())
         writers = clients(cluster, f"-{scenario.name}-{number}")
@@ -334,7 +349,7 @@ def fresh(make):
         lab.net.run("ip", "netns", "exec", f"{cluster.net.prefix}client", "sysctl", "-w",
                     *map("=".join, CLIENT_KERNEL))
         cluster.start()
-        cluster.wait_until_healthy()
+        cluster.wait_until_ready()
         systems.make_table(cluster)
         yield cluster
 

@@ -1,6 +1,7 @@
 """What is measured: a cluster under pgbaton, and the same three hosts under Patroni and etcd."""
 
 import contextlib
+import functools
 import pathlib
 import subprocess
 import sys
@@ -10,8 +11,12 @@ import psycopg2
 import yaml
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e/lab"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "e2e/backup"))
 
 import lab  # noqa: E402
+import repository  # noqa: E402
+import shipped  # noqa: E402
+import slow_archive  # noqa: E402
 
 # The same for all. Checksums, rewind allowed.
 PARAMETERS = {"max_connections": 200, "shared_buffers": "16MB"}
@@ -20,6 +25,9 @@ ETCD_CLIENT_PORT = 2379
 ETCD_PEER_PORT = 2380
 # 30 ttl: a primary that has served for this long is suspected after fewer missed rounds.
 STEADY_SECONDS = 61
+# 13 MB of WAL.
+MOST_OF_A_SEGMENT = ("CREATE TABLE much AS SELECT repeat('x', 1000) FROM generate_series(1, 12000);"
+                     " DROP TABLE much")
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
 
 
@@ -27,10 +35,11 @@ class BatonLab(lab.AlwaysBareLab):
     """Three nodes under pgbaton with ttl 2 and asynchronous replication."""
 
     programs = ("pgbaton", "pgbaton-guard")
-    settings_text = "ttl 2"
+    settings_text = "ttl 2, asynchronous, without TLS and backups"
     steady_seconds = STEADY_SECONDS
     environment = {}  # That of the tests fills all memory that a daemon or PostgreSQL allocates.
     dcs = {"synchronous_mode": "off"}
+    wrappers = None  # The folder of slow_archive.py, if the cluster has an archive.
 
     def __init__(self, daemon=(str(lab.BUILD / "pgbaton"),)):
         super().__init__(dcs={**self.dcs, "ttl": int(lab.TTL)}, daemon=daemon)
@@ -54,15 +63,25 @@ class BatonLab(lab.AlwaysBareLab):
     def settle(self):
         """Before a node is lost: waits until the cluster is as it is most of the time."""
 
-    def configure(self, quorum, start_timeout):
+    def configure(self, start_timeout):
         """Changes the settings of a running cluster. With None the timeout is the usual one."""
-        mode = "quorum" if quorum else "off"
-        self.patch_config({"synchronous_mode": mode, "primary_start_timeout": start_timeout})
-        self.wait_until_synchronous() if quorum else self.wait_until_asynchronous()
+        self.patch_config({"primary_start_timeout": start_timeout})
+        self.wait_until_ready()
 
-    def wait_until_asynchronous(self):
-        query = "SHOW synchronous_standby_names"
-        self.wait_for(lambda: self.sql(None, query) == [("",)], "asynchronous commits")
+    def use_pgbackrest(self):
+        """With its own defaults, and not with those that make the tests quick."""
+        self.wrappers = self.dir / "programs"
+        slow_archive.install(self.wrappers)
+        for node in self.nodes.values():
+            (node.dir / "pgbackrest.conf").write_text("")
+
+    def slow_archive(self):
+        """Fills most of a new segment. In the block the archive is slow, if there is one."""
+        self.sql(None, "SELECT pg_switch_wal()")
+        self.sql(None, MOST_OF_A_SEGMENT)
+        self.wait_until_archived()
+        self.wait_until_replicated(replayed=True)
+        return slow_archive.slow(self.wrappers) if self.wrappers else contextlib.nullcontext()
 
     def candidate(self):
         """For a switchover."""
@@ -77,14 +96,29 @@ class BatonLab(lab.AlwaysBareLab):
 class QuorumLab(BatonLab):
     """The same with synchronous commits, so that a proof replaces the wait for the lease."""
 
-    settings_text = "ttl 2, synchronous_mode quorum"
+    settings_text = "ttl 2, synchronous_mode quorum, without TLS and backups"
     dcs = {"synchronous_mode": "quorum"}
 
     def wait_until_ready(self):
         self.wait_until_synchronous()
+        self.wait_until_archived()
 
     def settle(self):
         time.sleep(STEADY_SECONDS)
+
+
+class ShippedLab(QuorumLab):
+    """The cluster of the quick start, with the same buffers as the others."""
+
+    is_shipped = True
+    settings_text = "those of the quick start: quorum, a floating address, TLS and backups"
+
+    def __init__(self, daemon=(str(lab.BUILD / "pgbaton"),)):
+        super().__init__(daemon)
+        self.use_pgbackrest()
+        for node in self.nodes.values():
+            node.change_settings(
+                {"postgresql": {"parameters": {"shared_buffers": PARAMETERS["shared_buffers"]}}})
 
 
 class PatroniLab(BatonLab):
@@ -94,10 +128,10 @@ class PatroniLab(BatonLab):
     steady_seconds = 0
     etcd_options = {}
 
-    def __init__(self, dcs):
+    def __init__(self, dcs, program="patroni"):
         self.etcd = {}
         self.start_timeout = dcs.get("master_start_timeout")
-        super().__init__(daemon=(*AS_POSTGRES, "patroni"))
+        super().__init__(daemon=(*AS_POSTGRES, program))
         self.settings_text = ", ".join(f"{key} {value}" for key, value in dcs.items())
         hosts = [f"{node.address}:{ETCD_CLIENT_PORT}" for node in self.nodes.values()]
         for node in self.nodes.values():
@@ -142,21 +176,9 @@ class PatroniLab(BatonLab):
         for process in self.etcd.values():
             process.wait()
 
-    def configure(self, quorum, start_timeout):
-        """Patroni 3.0 has no quorum. Its commits wait for one replica that it has chosen."""
-        timeout = start_timeout or self.start_timeout
-        self.patch_config({"synchronous_mode": quorum, "master_start_timeout": timeout})
-        self.wait_until_synchronous() if quorum else self.wait_until_asynchronous()
-
-    def wait_until_synchronous(self):
-        self.wait_until_healthy()
-        self.wait_for(self._synchronous, "a synchronous standby")
-
-    def _synchronous(self):
-        return [name for name in self.nodes if self.status(name, "/synchronous") == 200]
-
-    def candidate(self):
-        return (self._synchronous() or self.replicas())[-1]
+    def configure(self, start_timeout):
+        self.patch_config({"master_start_timeout": start_timeout or self.start_timeout})
+        self.wait_until_ready()
 
     def has_failed_over(self):
         """Its history does not tell."""
@@ -167,6 +189,69 @@ class PatroniLab(BatonLab):
         primary = self.primary()
         others = [name for name in self.nodes if name != primary]
         return self.is_whole() and all(self.status(n, "/replica") == 200 for n in others)
+
+
+@functools.cache
+def newest_patroni():
+    return subprocess.check_output([lab.ROOT / "tests/bench/get-patroni.sh"], text=True).strip()
+
+
+class FullPatroniLab(PatroniLab):
+    """The newest Patroni of Debian, with the quorum, the TLS and the archive of ShippedLab."""
+
+    def __init__(self, dcs):
+        super().__init__({**dcs, "synchronous_mode": "quorum"}, newest_patroni())
+        version = lab.net.run(newest_patroni(), "--version").split()[-1]
+        self.settings_text = f"version {version}, {self.settings_text}, with TLS and the archive"
+        self.repository = repository.Repository(self.dir / "repository", "demo")
+        repository.equip(self)
+        self.use_pgbackrest()
+        hba = shipped.settings_of_setup()["bootstrap"]["dcs"]["postgresql"]["pg_hba"]
+        self.variables = {}
+        for name, node in self.nodes.items():
+            variables = node.read_settings()["postgresql"]["environment"]
+            self.variables[name] = ("env", f"HOME={node.home}", *map("=".join, variables.items()))
+            node.command = (*self.variables[name], *node.command)
+            node.change_settings({
+                "bootstrap": {"pg_hba": None, "dcs": {"postgresql": {"pg_hba": hba}}},
+                "postgresql": {"environment": None, "parameters": {
+                    "archive_mode": "on", "archive_timeout": "5min",
+                    "archive_command": " ".join([*self._pgbackrest(node), "archive-push %p"]),
+                    **make_certificate(node),
+                }},
+            })
+            lab.own_by_postgres(node.settings_file)
+
+    def _pgbackrest(self, node):
+        return ["pgbackrest", "--stanza=demo", f"--repo1-path={self.repository.path}",
+                f"--pg1-path={node.data}"]
+
+    def pgbackrest(self, name, *words):
+        """The command line for this node."""
+        node = self.nodes[name]
+        return [*self.variables[name], *AS_POSTGRES, *self._pgbackrest(node),
+                f"--pg1-socket-path={node.home}", *words]
+
+    def backup_command(self, name):
+        return self.pgbackrest(
+            name, "--type=full", "--start-fast", "--repo1-retention-full=2", "backup")
+
+    def wait_until_ready(self):
+        self.wait_until_synchronous()
+        if not self.repository.backups():
+            primary = self.wait_for_primary()
+            lab.net.run(*self.pgbackrest(primary, "stanza-create"))
+            lab.net.run(*self.backup_command(primary))
+        self.wait_until_archived()
+
+
+def make_certificate(node):
+    """With the kind of key that pgbaton makes. Returns the parameters of PostgreSQL."""
+    key, certificate = node.dir / "server.key", node.dir / "server.crt"
+    lab.net.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                "-nodes", "-subj", f"/CN={node.name}", "-keyout", str(key), "-out", str(certificate))
+    lab.own_by_postgres(key)
+    return {"ssl": "on", "ssl_key_file": str(key), "ssl_cert_file": str(certificate)}
 
 
 def patroni_settings(node, settings, dcs):
@@ -235,10 +320,10 @@ def release_daemon():
 
 # name -> (title, how to make one)
 SYSTEMS = {
-    "pgbaton": ("pgbaton", BatonLab),
-    "pgbaton-quorum": ("pgbaton, quorum", QuorumLab),
-    "release": (RELEASE, lambda: BatonLab(release_daemon())),
-    "release-quorum": (f"{RELEASE}, quorum", lambda: QuorumLab(release_daemon())),
-    "patroni": ("Patroni, defaults", lambda: PatroniLab(PATRONI_DEFAULT)),
-    "patroni-fastest": ("Patroni, fastest", lambda: PatroniLab(PATRONI_FASTEST)),
+    "pgbaton": ("pgbaton", ShippedLab),
+    "pgbaton-bare": ("pgbaton, bare", QuorumLab),
+    "async": ("pgbaton, bare and asynchronous", BatonLab),
+    "release": (RELEASE, lambda: ShippedLab(release_daemon())),
+    "patroni": ("Patroni, defaults", lambda: FullPatroniLab(PATRONI_DEFAULT)),
+    "patroni-fastest": ("Patroni, fastest", lambda: FullPatroniLab(PATRONI_FASTEST)),
 }

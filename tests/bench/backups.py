@@ -1,0 +1,176 @@
+"""How long a backup and each kind of restore take, beside pgBackRest by hand with its defaults.
+
+Both work on the same shipped cluster and repository, and each restores its own backup. A call without
+--gigabytes writes the table of docs/performance.md. The results go to build/bench/backups.json.
+"""
+
+import argparse
+import collections
+import contextlib
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+from typing import Any
+
+import deployments
+import lab
+import machine
+import report
+import scenarios
+import shipped
+import systems
+
+RESULTS = lab.ROOT / "build/bench/backups.json"
+BEGIN = "<!-- `make bench BENCH=--backups` writes from here. -->\n"
+END = "<!-- `make bench BENCH=--backups` writes to here. -->\n"
+SIZES = [0.5, 5.0]
+DEADLINE = 3600
+COPY = "/var/lib/postgresql/copy"
+PG_CTL = (*systems.AS_POSTGRES, str(lab.POSTGRES_PROGRAMS / "pg_ctl"), "-D", COPY)
+
+# pgBackRest gives each file to one process, so the data lie in several tables.
+TABLES = 8
+ROWS_AT_ONCE = 10_000
+ROWS = ("SELECT i, clock_timestamp() AS at, md5(random()::text) AS key,"
+        f" repeat('item ' || i || ' ', 8) AS words FROM generate_series(1, {ROWS_AT_ONCE}) i")
+COUNT = "SELECT count(*) FROM orders0"
+
+# Each of our commands, and the work by hand that it is compared with.
+CASES = {"backup now --full": "backup", "restore --into": "restore", "restore": "restore"}
+
+Run = tuple[float, float]  # Seconds, and the most megabytes that the first process has had.
+
+
+def timed(host: Any, *command: str) -> Run:
+    begun, kilobytes = time.monotonic(), 0
+    process = host.popen(*command)
+    while time.monotonic() < begun + DEADLINE:
+        status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
+        kilobytes = max([kilobytes, *map(int, re.findall(r"VmHWM:\s*(\d+)", status))])
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            said = process.communicate(timeout=0.1)[0]
+            if process.returncode != 0:
+                raise RuntimeError(f"{' '.join(command)}: {said}")
+            return time.monotonic() - begun, kilobytes / 1000
+    raise TimeoutError(f"not within {DEADLINE} s: {' '.join(command)}")
+
+
+def fill(cluster: Any, gigabytes: float) -> None:
+    size = "SELECT pg_database_size(current_database())"
+    while cluster.sql(None, size)[0][0] < gigabytes * 1e9:
+        cluster.sql(None, ";".join(f"CREATE TABLE IF NOT EXISTS orders{n} AS {ROWS} WITH NO DATA;"
+                                   f"INSERT INTO orders{n} {ROWS}" for n in range(TABLES)))
+        cluster.wait_until_archived()
+    cluster.sql(None, "VACUUM (FREEZE, ANALYZE)")
+
+
+class Round:
+    """Each case once. Every restore must have the rows of the cluster."""
+
+    def __init__(self, deployment: deployments.Baton) -> None:
+        self.deployment, self.cluster = deployment, deployment.cluster
+        self.name = self.cluster.wait_for_primary()
+        self.host = deployment.machines[self.name]
+        [(self.rows,)] = self.cluster.sql(None, COUNT)
+        self.pgbackrest = (*systems.AS_POSTGRES, "pgbackrest", f"--repo1-path={shipped.BACKUP}",
+                           f"--stanza={self.cluster.repository.stanza}")
+
+    def back_up(self, *command: str) -> tuple[Run, str]:
+        """Also returns a moment that this backup and the archive reach."""
+        self.cluster.checkpoint()
+        self.cluster.wait_until_archived()
+        found = timed(self.host, *command)
+        time.sleep(2)  # pgBackRest knows the end of a backup only to the second.
+        [(moment,)] = self.cluster.sql(None, "SELECT now()::text")
+        self.cluster.sql(None, "CREATE TABLE later (); DROP TABLE later")
+        self.cluster.sql(None, "SELECT pg_switch_wal()")
+        self.cluster.wait_until_archived()
+        return found, moment
+
+    def ask(self, host: Any, query: str, *options: str) -> str:
+        psql = str(lab.POSTGRES_PROGRAMS / "psql")
+        return str(host.run(*systems.AS_POSTGRES, psql, "-XAt", *options, "-c", query)[1].strip())
+
+    def ask_copy(self, query: str) -> str:
+        return self.ask(self.host, query, "-h", COPY, "-p", "15432")
+
+    def end_copy(self) -> None:
+        assert self.ask_copy(COUNT) == str(self.rows), "the copy has other rows"
+        timed(self.host, *PG_CTL, "-m", "immediate", "stop")
+        shutil.rmtree(self.host.root / COPY[1:])
+
+    def by_hand(self) -> dict[str, Run]:
+        data = self.host.settings()["postgresql"]["data_dir"]
+        backup, moment = self.back_up(
+            *self.pgbackrest, f"--pg1-path={data}", "--type=full", "--start-fast", "backup")
+        begun = time.monotonic()
+        _, memory = timed(self.host, *self.pgbackrest, f"--pg1-path={COPY}", "--archive-mode=off",
+                          "--type=time", f"--target={moment}", "--target-action=promote", "restore")
+        timed(self.host, *PG_CTL, "-l", f"{COPY}/log", "-t", str(DEADLINE),
+              "-o", f"-p 15432 -k {COPY}", "start")
+        scenarios.wait_for(lambda: self.ask_copy("SELECT pg_is_in_recovery()") == "f", DEADLINE,
+                           "the end of the recovery", poll_seconds=0.1)
+        restore = time.monotonic() - begun, memory
+        self.end_copy()
+        return {"backup by hand": backup, "restore by hand": restore}
+
+    def ours(self) -> dict[str, Run]:
+        found = {}
+        found["backup now --full"], moment = self.back_up("pgbatonctl", "backup", "now", "--full")
+        restore = ("pgbatonctl", "restore", "--to", moment)
+        found["restore --into"] = timed(self.host, *restore, "--into", COPY, "--port", "15432")
+        self.end_copy()
+        found["restore"] = timed(self.host, *restore, "--force")
+        assert self.cluster.sql(None, COUNT) == [(self.rows,)], "the cluster has other rows"
+        timed(self.host, "pgbatonctl", "restore", "--done", "--force")
+        scenarios.wait_for(self.cluster.is_whole, DEADLINE, "the replicas", poll_seconds=1)
+        return found
+
+
+def measure(gigabytes: float, runs: int) -> dict[str, list[Run]]:
+    found = collections.defaultdict(list)
+    deployment = deployments.Baton(lab.BUILD)
+    with deployment.cluster as cluster:
+        deployment.open()
+        fill(cluster, gigabytes)
+        for _ in range(runs):
+            deployment.wait_until_ready()
+            each = Round(deployment)
+            for case, run in (each.by_hand() | each.ours()).items():
+                print(f"  {gigabytes:g} GB, {case}: {run[0]:.2f} s", flush=True)
+                found[case].append(run)
+    return found
+
+
+def summary(sizes: dict[float, dict[str, list[Run]]]) -> str:
+    def seconds(runs: list[Run]) -> str:
+        return str(report.median_and_range([took for took, _ in runs]))
+
+    rows = [[f"`{case}`", f"{size:g}", seconds(found[case]), seconds(found[f"{by_hand} by hand"]),
+             f"{max(memory for _, memory in found[case]):.0f}"]
+            for case, by_hand in CASES.items() for size, found in sizes.items()]
+    return str(report.table(["", "GB", "seconds", "by hand", "memory of `pgbatonctl`, MB"], rows))
+
+
+def main(words: list[str], page: pathlib.Path) -> int:
+    parser = argparse.ArgumentParser(prog="bench.py --backups", description=__doc__)
+    parser.add_argument("--gigabytes", nargs="+", type=float, metavar="SIZE",
+                        help="of the database (default 0.5 and 5); the disk needs ten times as much")
+    parser.add_argument("--runs", type=int, default=1, help="of each case (default 1)")
+    options = parser.parse_args(words)
+    if options.runs < 1 or min(options.gigabytes or SIZES) < 0.01:
+        parser.error("the least is 1 for --runs, and 0.01 for --gigabytes")
+    results = {"machine": machine.describe(), "sizes": {},
+               "systems": {"pgbaton": {"title": "pgbaton", "settings": deployments.SHIPPED}}}
+    RESULTS.parent.mkdir(parents=True, exist_ok=True)
+    for size in options.gigabytes or SIZES:
+        results["sizes"][size] = measure(size, options.runs)
+        RESULTS.write_text(json.dumps(results, indent=1))
+    table = summary(results["sizes"])
+    if not options.gigabytes:
+        report.replace(page, BEGIN, END, f"{table}\n{report.machine_text(results)}")
+    print(table)
+    return 0
