@@ -28,6 +28,7 @@
 
 /* The holder looks this often, unless that would take too much of a processor or of the link. */
 #define LOOK_MS           200
+#define EARLY_MS          50  /* A look comes this much sooner if the loop is awake anyway. */
 #define LOOK_SHARE        100 /* It takes one part in this many. */
 #define REPORT_BYTES_A_MS 64
 
@@ -256,13 +257,17 @@ static void note_failure(struct err *last, const struct job *job)
     }
 }
 
+static uint64_t take_stamp(uint64_t epoch, bool is_settled, const struct tickle_doors *doors)
+{
+    return tickle_stamp(
+        hash64(epoch * 2 + is_settled, doors->addresses, doors->count * sizeof *doors->addresses));
+}
+
 /* Without an epoch it only finds out whether this node could do its part. */
 static void work_look(uv_work_t *work)
 {
     struct job *job = container_of(work, struct job, work);
-    const uint64_t seed = job->head.epoch * 2 + job->head.is_settled;
-    const uint64_t stamp = tickle_stamp(
-        hash64(seed, job->doors.addresses, job->doors.count * sizeof *job->doors.addresses));
+    const uint64_t stamp = take_stamp(job->head.epoch, job->head.is_settled, &job->doors);
     struct tickle_list list;
 
     job->status = STATUS_OK;
@@ -401,6 +406,17 @@ static void on_timer(uv_timer_t *timer)
     tickle_keep(container_of(timer, struct tickle, timer)->daemon);
 }
 
+/* The kernel answers a stamp from its counters, which costs less than waking a thread. */
+static void look(struct tickle *tickle, uint64_t now_ms)
+{
+    if (tickle->job.stamp != 0 &&
+        tickle->job.stamp == take_stamp(tickle->epoch, tickle->rounds.are_over, &tickle->doors)) {
+        tickle->look_ms = now_ms + LOOK_MS;
+    } else {
+        begin_job(tickle, work_look, on_looked);
+    }
+}
+
 void tickle_keep(struct daemon *daemon)
 {
     struct tickle *tickle = daemon->tickle;
@@ -419,8 +435,8 @@ void tickle_keep(struct daemon *daemon)
     if (!tickle->rounds.are_over && now_ms >= tickle->rounds.due_ms) {
         send_batch(tickle, now_ms);
     }
-    if (!tickle->is_working && now_ms >= tickle->look_ms) {
-        begin_job(tickle, work_look, on_looked);
+    if (!tickle->is_working && now_ms + EARLY_MS >= tickle->look_ms) {
+        look(tickle, now_ms);
     }
     if (!tickle->is_working) {
         due_ms =

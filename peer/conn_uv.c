@@ -137,6 +137,16 @@ static void flush(struct conn *conn)
     if (conn->writing || output->length == 0) {
         return;
     }
+    /* A request costs another turn of the loop. uv_write() meets any error again, and reports it.
+     */
+    buf = uv_buf_init((char *)output->data + output->start, (unsigned int)output->length);
+    rc = uv_try_write((uv_stream_t *)&conn->tcp, &buf, 1);
+    if (rc > 0) {
+        buffer_consume(output, (size_t)rc);
+    }
+    if (output->length == 0) {
+        return;
+    }
     ASSERT(empty.length == 0);
     conn->sending = *output; /* They change places: no bytes are copied. */
     *output = empty;

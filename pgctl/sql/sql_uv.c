@@ -48,6 +48,7 @@ struct watch {
     uv_poll_t poll;
     struct sql *sql;
     int socket;
+    int events; /* Those that it waits for. */
 };
 
 struct sql {
@@ -267,6 +268,10 @@ static void arm(struct sql *sql)
         return;
     }
     ASSERT(sql->watch->socket == sql_pq_socket(sql->pq));
+    if (sql->watch->events == wanted && uv_is_active((uv_handle_t *)&sql->watch->poll)) {
+        return; /* libuv would take the socket out of epoll, and put it in again. */
+    }
+    sql->watch->events = wanted;
     rc = uv_poll_start(&sql->watch->poll, wanted, on_ready);
     ASSERT(rc == 0); /* It refuses only a handle that is being closed. */
 }

@@ -37,6 +37,7 @@ LOCAL_STATE(backlog);
 
 #define EVERY_MS   1000
 #define UNUSED_MS  60000  /* The same for a server that archives nothing. */
+#define IDLE_MS    10000  /* The same while nothing is written, and nothing waits. */
 #define DEMOTE_MS  15000  /* A demotion waits for this long, while clients can write. */
 #define COMMAND_MS 600000 /* One that is killed may leave half a file in the archive. */
 #define POLL_MS    100
@@ -582,6 +583,7 @@ static void ask_archiver(struct local *local)
         .timeline = flushed.timeline,
         .lsn = flushed.lsn - flushed.lsn % local->control.segment_bytes};
     backlog->asked_ms = clock_boot_ms();
+    backlog->asked_lsn = flushed.lsn;
     backlog->is_running = watch_ask(local, query, on_archiver);
 }
 
@@ -602,6 +604,17 @@ static bool awaits_fail_back(const struct local *local)
     return local->dynamic.backup.stanza != NULL &&
            local->dynamic.standby_cluster.restore_command == NULL &&
            local->facts.position.lsn < local->facts.unarchived.lsn + FAIL_BACK_BYTES;
+}
+
+static uint64_t pace_ms(const struct local *local)
+{
+    const struct backlog *backlog = local->backlog;
+    const struct pg_facts *facts = &local->facts;
+    const bool is_idle = facts->position.lsn == backlog->asked_lsn && backlog->gap[0] == '\0' &&
+                         backlog->failed[0] == '\0' && backlog->done_timeline != 0 &&
+                         facts->position.lsn - facts->unarchived.lsn < local->control.segment_bytes;
+
+    return backlog->is_unused ? UNUSED_MS : is_idle ? IDLE_MS : EVERY_MS;
 }
 
 void backlog_watch(struct local *local)
@@ -637,8 +650,7 @@ void backlog_watch(struct local *local)
         facts->unarchived.lsn != backlog->written.lsn) {
         submit(local, job_new(local, work_write, after_write));
     } else if (
-        is_primary(local) && time_since(clock_boot_ms(), backlog->asked_ms) >=
-                                 (backlog->is_unused ? UNUSED_MS : EVERY_MS)) {
+        is_primary(local) && time_since(clock_boot_ms(), backlog->asked_ms) >= pace_ms(local)) {
         ask_archiver(local);
     }
 }

@@ -13,6 +13,7 @@ struct backlog {
     bool has_successor;         /* Another node is the primary, and looks after the backlog. */
     bool is_running;            /* A question, a job or the command. */
     uint64_t asked_ms;
+    uint64_t asked_lsn;            /* The WAL ended here then. */
     bool is_unused;                /* This server archives nothing, or by a library. */
     struct pg_position own_oldest; /* The oldest file that it has not archived. */
     char *command;

@@ -196,6 +196,14 @@ def test_a_command_of_the_user_pauses_only_with_the_key(lab, source):
 
 
 @pytest.mark.long
+def test_there_is_no_pause_during_a_backup(lab):
+    with contextlib.closing(lab.connect(None)) as session:
+        session.cursor().execute("SET application_name = 'pgBackRest [backup]'")
+        old, _ = switch_over(lab)
+    assert PAUSES not in said(lab, old)
+
+
+@pytest.mark.long
 def test_a_successor_of_the_first_release_with_backups_archives_the_rest(lab):
     older = lab.replicas()[0]
     lab.nodes[older].command = (str(release.WITH_BACKUPS[0].programs() / "pgbaton"),)

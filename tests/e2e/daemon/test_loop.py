@@ -23,7 +23,7 @@ HARMLESS = set("""
     priority_set_urgent
     proc_find_open_wal proc_first_child proc_has_children proc_hash_work proc_is_asleep
     proc_is_stopped proc_listens proc_memory_bytes proc_read_link proc_read_session
-    proc_lacks_handler proc_waits_for_disk proc_waits_for_event
+    proc_lacks_handler proc_waits_for_disk proc_waits_for_event tickle_stamp
 """.split())
 
 NO_LEASE = "it happens when the daemon starts, ends or joins, and then it has no lease"
