@@ -16,7 +16,8 @@ LEFT_BYTES = 40 << 20  # Less than the three segments that wait.
 def test_wal_waits_only_while_there_is_room_and_only_after_our_own_command():
     with Lab(["n1"], dcs=release.DCS, volumes={"postgres": 400}) as lab:
         def wait_for_list(text, is_there=True):
-            lab.wait_for(lambda: (text in " ".join(lab.ctl("list").stdout.split())) == is_there, text)
+            lab.wait_for(lambda: (text in " ".join(lab.ctl("list").stdout.split())) == is_there,
+                         text)
 
         lab.start()
         lab.wait_until_archived()
