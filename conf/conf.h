@@ -360,6 +360,7 @@ struct conf_backup {
     int64_t full_every_ms;
     bool require_mark;
     bool verify;
+    bool fast;
     const char *upgraded_from; /* A system identifier. */
 };
 

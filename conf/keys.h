@@ -655,6 +655,9 @@
     X("auto_backup.verify", "", BOOL, backup.verify, "", "false", NULL, RELOAD,                    \
       "After each full backup the primary reads the whole repository, before anything expires. "   \
       "An object store may bill that. `setup` sets this.")                                         \
+    X("auto_backup.fast", "", BOOL, backup.fast, "", "false", NULL, RELOAD,                        \
+      "Backups use zstd, and half of the processors up to four. Your own options of pgBackRest "   \
+      "win. `setup` sets this for a new stanza.")                                                  \
     X("auto_backup.upgraded_from", "", TEXT, backup.upgraded_from, "", NULL,                       \
       "7301234567890123456", RELOAD,                                                               \
       "The cluster may take over a stanza whose database has this system identifier. "             \

@@ -7,6 +7,8 @@
 #include "cli/cmd.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/member.h"
+#include "conf/backup_speed.h"
+#include "conf/size_sys.h"
 
 static int list(const struct backup_job *job)
 {
@@ -66,6 +68,7 @@ static int back_up(struct backup_job *job, bool is_full)
         STATUS_OK) {
         return ctl_fail(&err);
     }
+    backup_speed_add_backup(&text, backup, size_own().processors);
     backup_add_backup(&text, backup, is_full);
     if (!repository_run_shown(&job->repository, line, job->node.postgresql.superuser.password)) {
         return ctl_error("pgBackRest has made no backup");

@@ -1,7 +1,8 @@
 """How long a backup and each kind of restore take, beside pgBackRest by hand with its defaults.
 
-Both work on the same shipped cluster and repository, and each restores its own backup. A call without
---gigabytes writes the table of docs/performance.md. The results go to build/bench/backups.json.
+Both work on the same shipped cluster and repository, and each restores its own backup. A call
+without --gigabytes writes the table of docs/performance.md. The results go to
+build/bench/backups.json.
 """
 
 import argparse
@@ -39,7 +40,8 @@ ROWS = ("SELECT i, clock_timestamp() AS at, md5(random()::text) AS key,"
 COUNT = "SELECT count(*) FROM orders0"
 
 # Each of our commands, and the work by hand that it is compared with.
-CASES = {"backup now --full": "backup", "restore --into": "restore", "restore": "restore"}
+CASES = {"backup now --full": "backup", "restore --into": "restore", "restore": "restore",
+         "setup --from-backup": "restore"}
 
 Run = tuple[float, float]  # Seconds, and the most megabytes that the first process has had.
 
@@ -117,12 +119,28 @@ class Round:
         self.end_copy()
         return {"backup by hand": backup, "restore by hand": restore}
 
+    def set_up_a_copy(self, moment: str) -> Run:
+        """A cluster of one node, on an empty machine."""
+        host = self.deployment.new_machine("client")
+        begun = time.monotonic()
+        found = timed(host, "pgbatonctl", "setup", f"s1={self.cluster.net.addresses['client']}",
+                      "--tls", "--from-backup", shipped.BACKUP, "--copy", "--cluster", "staging",
+                      "--stanza", self.cluster.repository.stanza, "--to", moment)
+        scenarios.wait_for(lambda: self.ask(host, "SELECT pg_is_in_recovery()") == "f",
+                           lab.PATIENCE, "the new primary", poll_seconds=0.1)
+        seconds = time.monotonic() - begun
+        assert self.ask(host, COUNT) == str(self.rows), "the new cluster has other rows"
+        host.cut_power()
+        shutil.rmtree(host.root)
+        return seconds, found[1]
+
     def ours(self) -> dict[str, Run]:
         found = {}
         found["backup now --full"], moment = self.back_up("pgbatonctl", "backup", "now", "--full")
         restore = ("pgbatonctl", "restore", "--to", moment)
         found["restore --into"] = timed(self.host, *restore, "--into", COPY, "--port", "15432")
         self.end_copy()
+        found["setup --from-backup"] = self.set_up_a_copy(moment)
         found["restore"] = timed(self.host, *restore, "--force")
         assert self.cluster.sql(None, COUNT) == [(self.rows,)], "the cluster has other rows"
         timed(self.host, "pgbatonctl", "restore", "--done", "--force")
@@ -158,7 +176,7 @@ def summary(sizes: dict[float, dict[str, list[Run]]]) -> str:
 def main(words: list[str], page: pathlib.Path) -> int:
     parser = argparse.ArgumentParser(prog="bench.py --backups", description=__doc__)
     parser.add_argument("--gigabytes", nargs="+", type=float, metavar="SIZE",
-                        help="of the database (default 0.5 and 5); the disk needs ten times as much")
+                        help="of the database (default 0.5 and 5); the disk needs ten times that")
     parser.add_argument("--runs", type=int, default=1, help="of each case (default 1)")
     options = parser.parse_args(words)
     if options.runs < 1 or min(options.gigabytes or SIZES) < 0.01:

@@ -22,6 +22,7 @@ import traceback
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "e2e/lab"))
+sys.path.append(str(HERE.parent / "e2e/backup"))
 # Before anything reads the clock or starts a server: breakdown.py compares their log lines.
 os.environ["TZ"] = "UTC"
 time.tzset()

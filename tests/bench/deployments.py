@@ -22,6 +22,7 @@ import pools
 import repository
 import scenarios
 import shipped
+import slow_archive
 import systems
 
 ADDRESS = f"{net.SUBNET}50"
@@ -259,7 +260,7 @@ class Baton(Deployment):
             shutil.copy(self.build / program, programs)
         (programs / "systemctl").write_text(systemctl())
         (programs / "systemctl").chmod(0o755)
-        systems.slow_archive.install(programs)
+        slow_archive.install(programs)
         self.cluster.wrappers = programs
         code = secrets.token_hex(16)
         for name in self.cluster.nodes:

@@ -13,6 +13,8 @@
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "conf/backup.h"
+#include "conf/backup_speed.h"
+#include "conf/size_sys.h"
 #include "conf/tree_json.h"
 #include "findings/collect/restore_sys.h"
 #include "pgctl/format/backups_yaml.h"
@@ -237,6 +239,7 @@ enum status fetch_backup(struct recovery *recovery, struct err *err)
 
         backup_add_option(&call.command, "tablespace-map", LINKS_PATH("%s=%s", item->oid, place));
     }
+    backup_speed_add_restore(&call.command, &recovery->backup, size_own().processors);
     text_add(&call.command, options);
     (void)printf("Restoring the backup into \"%s\"\n", recovery->dir);
     if (run_call(&call, true, err) != STATUS_OK) {

@@ -127,6 +127,9 @@ enum status welcome_first(
     tree_put_path(
         &ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION ".verify",
         tree_scalar(&ctl->tree, NODE_BOOL, "true"));
+    tree_put_path(
+        &ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION ".fast",
+        tree_scalar(&ctl->tree, NODE_BOOL, "true"));
     if (tree_full(&ctl->tree)) {
         return ERR(err, FULL, "out of memory");
     }

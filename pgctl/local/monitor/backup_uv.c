@@ -21,6 +21,8 @@
 #include "base/time.h"
 #include "base/when.h"
 #include "conf/backup.h"
+#include "conf/backup_speed.h"
+#include "conf/size_sys.h"
 #include "pgctl/format/backups_expiry.h"
 #include "pgctl/format/backups_verify.h"
 #include "pgctl/format/backups_yaml.h"
@@ -784,6 +786,7 @@ static void add_backup(struct local *local, struct text *out)
     if (backup->survey.program.annotates) {
         add_annotations(local, is_repair, out);
     }
+    backup_speed_add_backup(out, &local->dynamic.backup, size_own().processors);
     backup_add_backup(out, &local->dynamic.backup, is_full || is_repair);
 }
 

@@ -87,7 +87,7 @@ def equip(lab):
 
 def archive_a_segment(lab, repository):
     """Waits until all that has been written is in the repository. Returns the last segment."""
-    switch = "SELECT pg_create_restore_point('test'), pg_walfile_name(pg_switch_wal() - 1)"
-    segment = lab.sql(None, switch)[0][1]
+    switch = "SELECT pg_walfile_name(pg_create_restore_point('test')), pg_switch_wal()"
+    segment = lab.sql(None, switch)[0][0]
     lab.wait_for(lambda: repository.has(segment), f"{segment} in the repository")
     return segment
