@@ -105,7 +105,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     settings->witness = conf->witness;
     /* With this method of `setup`, the data come from a node that may start later. */
     settings->can_bootstrap =
-        conf->bootstrap.present && !text_equal(conf->bootstrap.method, "existing_data");
+        conf->bootstrap.present && !text_equal(conf->bootstrap.method, "pgbaton_server");
     settings->custom_bootstrap = conf->bootstrap.custom != NULL;
     settings->novote = conf->tags.novote;
     settings->nofailover = conf->tags.nofailover || conf->tags.novote;

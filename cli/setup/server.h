@@ -13,7 +13,7 @@
 #define SERVER_REPLICATOR PRODUCT_NAME "_replicator"
 
 #define SERVER_DEBIAN  "/etc/postgresql/"
-#define SERVER_NEEDS   "bootstrap.existing_data.needs"
+#define SERVER_NEEDS   "bootstrap.pgbaton_server.needs"
 #define SERVER_OFFERED "settings.bootstrap.dcs."
 
 /* The note keeps all but the first three members until `setup --undo`. */

@@ -109,8 +109,8 @@ int server_take_needs(struct setup *job, const struct node *needs)
     struct node *tried = tree_copy(&ctl->tree, job->root);
     struct err err;
 
-    server_put_text(ctl, job->root, "bootstrap.method", "existing_data");
-    server_put_text(ctl, job->root, "bootstrap.existing_data.command", "false");
+    server_put_text(ctl, job->root, "bootstrap.method", "pgbaton_server");
+    server_put_text(ctl, job->root, "bootstrap.pgbaton_server.command", "false");
     server_put(ctl, job->root, SERVER_NEEDS, needs);
     if (job->choice.from_server) { /* Its port is in use, of course. */
         server_put(ctl, tried, "postgresql.listen", tree_get(tried, "restapi.listen"));

@@ -25,6 +25,7 @@ struct undo {
     const char *data_dir;                   /* NULL: it stays. */
     char paths[PATHS_MAX][PLACE_PATH_SIZE]; /* What is moved aside, in this order. */
     size_t count;
+    bool stops_server;
     bool keeps_data;       /* The user was told that the data which are there stay. */
     size_t first_settings; /* From here on they are files of settings. */
     char suffix[SUFFIX_SIZE];
@@ -153,10 +154,15 @@ static enum status stop(const struct undo *undo, struct err *err)
                    : ERR(err, REFUSED,
                          "a daemon runs here that systemd has not started; stop it first");
     }
-    /* In a pause the daemon leaves it running. */
-    return undo->data_dir != NULL && server_may_run(undo->data_dir) && run_process(&halt, err) != 0
-               ? err->status
-               : STATUS_OK;
+    if (undo->data_dir == NULL || !server_may_run(undo->data_dir)) {
+        return STATUS_OK;
+    }
+    if (undo->stops_server) {
+        return run_process(&halt, err) == 0 ? STATUS_OK : err->status;
+    }
+    return ERR(
+        err, REFUSED, "PostgreSQL still runs in \"%s\"; stop it with pg_ctl, and run this again",
+        undo->data_dir);
 }
 
 int undo_setup(struct ctl *ctl, bool force)
@@ -182,6 +188,8 @@ int undo_setup(struct ctl *ctl, bool force)
     }
     (void)strftime(
         undo.suffix, sizeof undo.suffix, ".undone-%Y%m%d-%H%M%S", localtime_r(&now, &parts));
+    /* The undo of --from-server pauses the cluster, so the daemon leaves this replica running. */
+    undo.stops_server = tree_get(root, "bootstrap.pgbaton_server") != NULL;
     if (!is_confirmed(&undo, force)) {
         return CTL_FAILED;
     }
