@@ -180,6 +180,8 @@ bootstrap:
     #master_stop_timeout: 0
     # Before a switchover the candidate reads what the primary has cached, for at most this long. Clients are served meanwhile. 0 turns it off. Unless you set it, the warming takes at most 8 s for POST /switchover, and 3 s when the daemon is stopped. (0..3600; default 30; reload)
     #prewarm_timeout: 30
+    # A switchover, restart or reboot does not wait for your own archive_command, and the next primary archives the last WAL. The command of auto_backup needs no such key. (default false; reload)
+    #hand_over_archiving: false
     # These findings are meant, so they count as notes. Each entry is a code, and may go on with @MEMBER, with :SUBJECT, or with both. (reload)
     #accept_findings: [fsync_off@n3]
     # A node opens one connection to each other member in this time, to find a firewall before the port of PostgreSQL or HTTP. Less than 2 s counts as 2 s, and 0 turns it off. (0..3600; default 30; reload)
@@ -196,6 +198,8 @@ bootstrap:
     #synchronous_cross_site: any
     # With true, the subscriber of a slot with failover gets a commit only when all synchronous replicas have it. It needs synchronous_mode, and PostgreSQL 17 or later. (default false; reload)
     #manage_synchronized_standby_slots: false
+    # With true the other site has the same tls.authority_secret, so the nodes verify servers even in a standby cluster. invite-cluster sets it for both sites. (default false; reload)
+    #shared_authority: false
     # With synchronous_mode a lost primary is replaced before its lease has ended, and for that time it may still be read. With true the next primary waits. (default false; reload)
     #strict_reads: false
     # A primary without a majority keeps serving while every member that runs PostgreSQL answers it. (default false; reload)
@@ -207,6 +211,13 @@ bootstrap:
       #processors: 4
     # Nothing happens by itself: no failover, and nobody starts or stops PostgreSQL. (default false; reload)
     #pause: false
+    pgbaton_operation:
+      # The command that holds the pause. It sets this section, which ends with that pause. (reload)
+      #kind: restore
+      # The member on which that command runs. (reload)
+      #node: n1
+      # The words after pgbatonctl that take that command back. (reload)
+      #back: restore --undo
     # The slot of a member that has vanished is kept this long, and so is an unknown slot whose reader has left. (0..31536000; default 30min; reload)
     #member_slots_ttl: 30min
     # Every node has these slots, so that a reader or subscriber goes on at the next primary. There may be 256. (reload)
@@ -247,6 +258,10 @@ bootstrap:
       #full_every: 7d
       # The directory counts only if it has the folder pgbaton/STANZA, so that a mount point without its volume gets no backups. `setup` and `backup enable` make it, and set this. (default false; reload)
       #require_mark: false
+      # After each full backup the primary reads the whole repository, before anything expires. An object store may bill that. `setup` sets this. (default false; reload)
+      #verify: false
+      # Backups use zstd, and half of the processors up to four. Your own options of pgBackRest win. `setup` sets this for a new stanza. (default false; reload)
+      #fast: false
       # The cluster may take over a stanza whose database has this system identifier. `pgbatonctl upgrade` sets it. (reload)
       #upgraded_from: 7301234567890123456
     # These settings are those of the section postgresql, for all nodes. Addresses, directories and passwords do not count here. (reload)
@@ -307,6 +322,8 @@ tls:
 #on_event: /usr/local/bin/notify.sh
 # on_event is told if the verdict has not changed back after this long. (1..86400; default 30; reload)
 #on_event_delay: 30
+# on_event is told if a pause or lag has forbidden a failover for this long. 0: never. (0..604800; default 0; reload)
+#on_event_risk_delay: 0
 
 pgbouncer:
   # The PgBouncer on this machine: the directory of its Unix socket, or its address. Before a planned change of the primary the daemon pauses it, and then resumes it. Several processes of PgBouncer have a directory each. (restart)
