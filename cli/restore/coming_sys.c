@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
+#include "base/number.h"
 #include "cli/kit/carry_sys.h"
 #include "cli/kit/recovery/line.h"
 #include "cli/kit/recovery/timelines_sys.h"
@@ -55,6 +57,27 @@ enum status coming_recover(struct restore *restore, struct err *err)
     return status != STATUS_OK ? status : give_logins(restore, err);
 }
 
+/* Clients commit until the primary stops. An orderly stop archives all WAL before its checkpoint,
+ * which begins a segment. After another end only the time before the pause is sure. */
+static struct backups_left find_left(const struct restore *restore)
+{
+    const uint64_t header_bytes = 40; /* Of a segment. */
+    struct backups_left left = {restore->recovery.plan.timeline, restore->facts.left_wall_ms, 0};
+    struct controldata control;
+    struct stat info;
+    struct err none;
+
+    if (server_read_control(restore->programs, restore->data, &control, &none) == STATUS_OK &&
+        control.state == CONTROL_STATE_SHUT_DOWN &&
+        stat(LINKS_PATH("%s/global/pg_control", restore->data), &info) == 0) {
+        left.wall_ms = u64_max(
+            left.wall_ms,
+            (uint64_t)info.st_mtim.tv_sec * 1000 + (uint64_t)info.st_mtim.tv_nsec / 1000000);
+        left.end_lsn = control.checkpoint_lsn - header_bytes;
+    }
+    return left;
+}
+
 /* The file waits for the archiver of the cluster, so the archive gets it with the comments. */
 static enum status note_left(const struct restore *restore, uint32_t timeline, struct err *err)
 {
@@ -74,7 +97,7 @@ static enum status note_left(const struct restore *restore, uint32_t timeline, s
         ASSERT(bytes != NULL);
         text_init(&text, bytes, size);
         text_add(&text, own);
-        line_add_left(&text, left, restore->recovery.plan.timeline, restore->facts.left_wall_ms);
+        line_add_left(&text, left, find_left(restore));
         if (text_equal(restore->facts.in, RESTORE_NEW)) {
             line_add_kept(&text, restore->recovery.plan.timeline, restore->node.file.conf.name);
         }

@@ -321,7 +321,8 @@ static enum status note_left(const struct setup *job, struct err *err)
         err->status != STATUS_NOT_FOUND) {
         return err->status;
     }
-    line_add_left(&text, history != NULL ? history : "", left, clock_wall_ms());
+    line_add_left(
+        &text, history != NULL ? history : "", (struct backups_left){left, clock_wall_ms(), 0});
     free(history);
     timelines_path(recovery->dir, control.timeline, path);
     return file_replace(path, text.data, text.length, 0600, err);

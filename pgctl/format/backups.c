@@ -232,6 +232,9 @@ bool backups_next_left(const char **history, struct backups_left *left)
         left->timeline = (uint32_t)strtoul(at + strlen(BACKUPS_RESTORED), &end, 10);
         if (left->timeline != 0 && text_starts_with(end, " at ")) {
             left->wall_ms = strtoull(end + strlen(" at "), &end, 10);
+            left->end_lsn = text_starts_with(end, " before ")
+                                ? strtoull(end + strlen(" before "), &end, 10)
+                                : 0;
             *history = end;
             return true;
         }

@@ -139,6 +139,7 @@ bool backups_may_expire(const char *history, uint64_t now_wall_ms);
 struct backups_left {
     uint32_t timeline;
     uint64_t wall_ms;
+    uint64_t end_lsn; /* All commits of that timeline lie before this position; 0: not known. */
 };
 
 /* Reads the next one in a history, and moves `history` behind it. False after the last one. */

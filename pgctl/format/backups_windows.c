@@ -15,6 +15,7 @@ struct era {
     const char *history;
     struct pg_window time;
     bool may_have_expired; /* Expiry explains each of its gaps so far. */
+    uint64_t end_lsn;      /* As in struct backups_left. */
 };
 
 /* Backups that lead to the same end. */
@@ -101,7 +102,7 @@ static void end_stretch(
 
     windows->awaits_wal |= waits;
     era->may_have_expired &= next != NULL && has_expired(sources->backups, stretch);
-    if (next == NULL && (!reach->has_gap || waits)) {
+    if (next == NULL && (!reach->has_gap || waits) && reach->end.lsn >= era->end_lsn) {
         windows->shown.is_open = is_present;
         to_wall_ms =
             u64_max(u64_max(to_wall_ms, from_wall_ms), reach->arrived_wall_ms / 1000 * 1000);
@@ -119,7 +120,7 @@ static void end_stretch(
         to_wall_ms = u64_max(to_wall_ms, first_wall_ms);
         windows->has_ended = is_present && next == NULL;
         /* Backups without annotations do not say why they were made. */
-        if (!waits && (next == NULL ? is_present
+        if (!waits && (next == NULL ? is_present || (reach->has_gap && era->end_lsn != 0)
                                     : !next->follows_gap &&
                                           (next->cluster != 0 || stretch->last->cluster != 0))) {
             wal_segment_print(reach->end.timeline, reach->end.lsn, shape, name);
@@ -170,7 +171,7 @@ static struct era find_era(const struct backups_sources *sources, uint64_t wall_
 {
     struct era era = {
         sources->timeline, sources->history, {0, UINT64_MAX},
-          true
+          true, 0
     };
     const char *text = sources->history;
 
@@ -178,6 +179,7 @@ static struct era find_era(const struct backups_sources *sources, uint64_t wall_
         if (left.wall_ms > wall_ms && left.timeline < era.timeline) {
             era.timeline = left.timeline;
             era.time.to_wall_ms = left.wall_ms;
+            era.end_lsn = left.end_lsn;
         }
     }
     if (era.timeline != sources->timeline) {

@@ -35,8 +35,8 @@ static void test_a_new_history_has_each_comment_once(void **state)
     (void)state;
     text_init(&history, bytes, sizeof bytes);
     text_add(&history, "# pgbaton left timeline 2 at 100000\n3\t0/7000000\tbefore\n");
-    line_add_left(&history, after_undo, 4, 300 * SECOND);
-    line_add_left(&history, after_undo, 4, 300 * SECOND);
+    line_add_left(&history, after_undo, (struct backups_left){4, 300 * SECOND, 0});
+    line_add_left(&history, after_undo, (struct backups_left){4, 300 * SECOND, 0});
     assert_string_equal(
         bytes, "# pgbaton left timeline 2 at 100000\n3\t0/7000000\tbefore\n"
                "# pgbaton left timeline 3 at 200000\n# pgbaton left timeline 4 at 300000\n");

@@ -204,6 +204,13 @@ static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
     assert_string_equal(windows(), "[21 209]+");
     world.sources.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000\n";
     assert_string_equal(windows(), "[21 65][91 209]+ 000000010000000000000007");
+    /* That timeline has ended with segment 10, and then with segment 11, which is missing. */
+    world.sources.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000 before 184549376\n";
+    assert_string_equal(windows(), "[21 65][91 209]+ 000000010000000000000007");
+    world.sources.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000 before 201326592\n";
+    assert_string_equal(windows(), "[21 65][91 105][120 209]+ 000000010000000000000007");
+    world.backups.count = 1;
+    assert_string_equal(windows(), "[21 65][120 209]+ 000000010000000000000007");
 }
 
 static void test_expired_wal_is_no_damage_but_that_of_a_backup_is(void **state)

@@ -115,6 +115,7 @@ static void tell_time(const struct recovery *recovery)
 
 /* What the repository has. */
 struct choice {
+    uint64_t end_lsn; /* See line_end_lsn(). */
     struct recovery *recovery;
     struct repository repository;
     struct backups backups;
@@ -204,6 +205,7 @@ static enum status find_line(struct choice *choice, struct err *err)
                      ? line_at(choice->line.history, plan->timeline, target->wall_ms)
                      : plan->timeline;
     if (plan->line != plan->timeline) {
+        choice->end_lsn = line_end_lsn(choice->line.history, plan->line);
         (void)printf(
             "A restore has abandoned timeline %" PRIu32 " since then. This one follows it, "
             "and gives the data that the cluster served at that time\n",
@@ -292,6 +294,9 @@ static enum status try_backup(
     }
     reach = backups_reach(choice->line.archive, backup, plan->line, choice->line.history);
     plan->least_lsn = target->kind == RECOVERY_LATEST ? reach.end.lsn - segment_bytes : 0;
+    plan->closing_lsn = choice->end_lsn != 0 && reach.end.lsn >= choice->end_lsn && !choice->is_cut
+                            ? (choice->end_lsn - 1) / segment_bytes * segment_bytes
+                            : 0;
     if (!(reach.has_gap || choice->is_cut) ||
         (target->kind == RECOVERY_LSN && target->lsn < reach.end.lsn)) {
         return STATUS_OK;

@@ -10,7 +10,7 @@
 
 #define LEFT      BACKUPS_RESTORED
 #define LEFT_AT   " at "
-#define LEFT_SIZE 80
+#define LEFT_SIZE 128
 #define KEPT      "# pgbaton keeps timeline "
 #define KEPT_ON   " on "
 
@@ -25,23 +25,36 @@ uint32_t line_at(const char *history, uint32_t present, uint64_t wall_ms)
     return line;
 }
 
+uint64_t line_end_lsn(const char *history, uint32_t timeline)
+{
+    uint64_t end_lsn = 0;
+
+    for (struct backups_left left; backups_next_left(&history, &left);) {
+        end_lsn = left.timeline == timeline ? left.end_lsn : end_lsn;
+    }
+    return end_lsn;
+}
+
 static void add_once(struct text *history, struct backups_left left)
 {
     char comment[LEFT_SIZE];
+    struct text text;
 
-    (void)snprintf(
-        comment, sizeof comment, LEFT "%" PRIu32 LEFT_AT "%" PRIu64 "\n", left.timeline,
-        left.wall_ms);
+    text_init(&text, comment, sizeof comment);
+    text_addf(&text, LEFT "%" PRIu32 LEFT_AT "%" PRIu64, left.timeline, left.wall_ms);
+    if (left.end_lsn != 0) {
+        text_addf(&text, " before %" PRIu64, left.end_lsn);
+    }
+    text_add(&text, "\n");
     text_add(history, strstr(history->data, comment) == NULL ? comment : "");
 }
 
-void line_add_left(
-    struct text *history, const char *left_history, uint32_t left_timeline, uint64_t wall_ms)
+void line_add_left(struct text *history, const char *left_history, struct backups_left last)
 {
     for (struct backups_left left; backups_next_left(&left_history, &left);) {
         add_once(history, left);
     }
-    add_once(history, (struct backups_left){.timeline = left_timeline, .wall_ms = wall_ms});
+    add_once(history, last);
 }
 
 void line_add_kept(struct text *history, uint32_t timeline, const char *node)

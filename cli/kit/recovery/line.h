@@ -15,8 +15,10 @@
 uint32_t line_at(const char *history, uint32_t present, uint64_t wall_ms);
 
 /* Adds the comments that a new history lacks: those of `left_history`, and one for its timeline. */
-void line_add_left(
-    struct text *history, const char *left_history, uint32_t left_timeline, uint64_t wall_ms);
+void line_add_left(struct text *history, const char *left_history, struct backups_left last);
+
+/* Where a restore has stopped this timeline; 0: not known. */
+uint64_t line_end_lsn(const char *history, uint32_t timeline);
 
 /* Adds the comment that this node keeps the data of that timeline. Only PostgreSQL hands it on, so
  * the data that an undo brings back have the comments of the restores before. */

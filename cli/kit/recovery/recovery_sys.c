@@ -227,7 +227,8 @@ static bool has_run_out(const struct recovery *recovery)
 static enum status explain_end(const struct recovery *recovery, struct err *err)
 {
     if (!has_run_out(recovery) ||
-        scan_judge_end(recovery, find_last_commit_us(recovery), err) != STATUS_OK) {
+        (recovery->plan.closing_lsn == 0 &&
+         scan_judge_end(recovery, find_last_commit_us(recovery), err) != STATUS_OK)) {
         (void)fputs(read_log(recovery, "8"), stderr);
     }
     return ERR(err, IO, "the recovery has failed; the end of its log is above");
@@ -353,8 +354,8 @@ static enum status fetch_a_whole_backup(struct recovery *recovery, struct err *e
 }
 
 /* PostgreSQL reaches a time only at a later commit. If the archive ends with the target itself,
- * the server starts again without a target. */
-static enum status replay_to_target(const struct recovery *recovery, struct err *err)
+ * or with the stop for a restore, the server starts again without a target. */
+static enum status replay_to_target(struct recovery *recovery, struct err *err)
 {
     struct recovery to_end = *recovery;
     enum status status = recovery_replay(recovery, err);
@@ -364,6 +365,10 @@ static enum status replay_to_target(const struct recovery *recovery, struct err 
     if (status != STATUS_OK && has_run_out(recovery)) {
         to_end.target.kind = RECOVERY_LATEST;
         status = scan_judge_end(recovery, commit_us, err);
+        if (status != STATUS_OK && recovery->plan.closing_lsn != 0) {
+            recovery->plan.least_lsn = recovery->plan.closing_lsn;
+            status = STATUS_OK;
+        }
         status = status != STATUS_OK ? status : recovery_replay(&to_end, err);
         if (status == STATUS_OK && find_last_commit_us(recovery) > recovery->target.wall_us) {
             status = ERR(err, REFUSED, "the archive has just grown. Run this command again");

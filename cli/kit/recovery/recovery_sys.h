@@ -42,6 +42,7 @@ struct recovery_plan {
     uint64_t start_lsn;
     uint64_t first_wall_ms; /* The earliest time that the backup reaches. */
     uint64_t least_lsn;     /* A replay to the archive's end gets beyond this; 0: not known. */
+    uint64_t closing_lsn;   /* The archive has the last segment of an abandoned line here; or 0. */
     uint64_t last_lsn;      /* Replay ends with this record; 0: the target decides. */
 };
 

@@ -111,6 +111,8 @@ enum status scan_tablespaces(struct recovery *recovery, struct err *err)
     }
     /* The archive may grow, so replay ends with a record that was read. */
     recovery->plan.last_lsn = search.before_lsn != 0 ? search.before_lsn : search.last_lsn;
+    search.is_over |=
+        recovery->plan.closing_lsn != 0 && search.last_lsn > recovery->plan.closing_lsn;
     return search.last_lsn != 0 && (search.is_over || recovery->target.kind == RECOVERY_LATEST)
                ? STATUS_OK
                : scan_judge_end(recovery, search.last_wall_us, err);

@@ -1,0 +1,27 @@
+"""The times just before a restore belong to the data that it has replaced."""
+
+import datetime
+import re
+import subprocess
+
+from lab import Lab
+from test_restore import restore
+from test_restore_exact import copy_of, now, start_story
+
+
+def test_commits_during_the_pause_of_a_restore_can_be_restored():
+    with Lab(names=("n1",), dcs={"ttl": 10}) as lab:
+        start_story(lab)
+        words = ("--to", now(lab), "--force")
+        command = ["env", "PGBATONCTL_KILL_AT=after:pause", *lab._ctl_command("n1")[1]]
+        assert lab.net.popen("n1", [*command, "restore", *words], stdin=subprocess.DEVNULL).wait()
+        lab.sql("n1", "INSERT INTO story VALUES (1)")
+        between = now(lab)
+        lab.sql("n1", "INSERT INTO story VALUES (2)")
+        restore(lab, "n1", *words)
+        history = max(lab.nodes["n1"].data.glob("pg_wal/*.history")).read_text()
+        stop = datetime.datetime.fromtimestamp(
+            int(re.search(r" at (\d+) before", history)[1]) / 1000, datetime.timezone.utc)
+        assert copy_of(lab, between)[1] == [1]
+        assert copy_of(lab, stop.isoformat())[1] == [1, 2]
+        assert copy_of(lab, now(lab))[1] == []
