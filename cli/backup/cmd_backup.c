@@ -49,6 +49,22 @@ static int check_primary(struct backup_job *job)
     return CTL_OK;
 }
 
+/* If the repository cannot be read, the backup itself says why. */
+static bool is_full_broken(const struct repository *repository)
+{
+    struct backups found;
+    struct err err;
+    bool is_broken = false;
+
+    if (repository_read(repository, &found, &err) == STATUS_OK) {
+        const struct backups_item *full = backups_newest_full(&found);
+
+        is_broken = full != NULL && full->is_broken;
+        backups_free(&found);
+    }
+    return is_broken;
+}
+
 /* Nothing expires by this one, because people make it when they are about to take a risk. */
 static int back_up(struct backup_job *job, bool is_full)
 {
@@ -67,6 +83,10 @@ static int back_up(struct backup_job *job, bool is_full)
     if (promise_add_maker(job->ctl, &job->repository, job->node.file.conf.name, &text, &err) !=
         STATUS_OK) {
         return ctl_fail(&err);
+    }
+    if (!is_full && is_full_broken(&job->repository)) {
+        (void)printf("The last full backup is damaged, so this one is a full backup too.\n");
+        is_full = true;
     }
     backup_speed_add_backup(&text, backup, size_own().processors);
     backup_add_backup(&text, backup, is_full);

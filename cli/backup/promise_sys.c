@@ -60,7 +60,8 @@ enum status promise_check_owner(
                ? ERR(err, REFUSED,
                      "another cluster with a copy of this database has made the backups in the "
                      "stanza %s; give this one its own with `" CTL_NAME
-                     " backup enable --stanza NAME`",
+                     " backup enable --stanza NAME`. If that cluster is lost, the first backup of "
+                     "this one takes the stanza over",
                      repository->backup.stanza)
                : STATUS_OK;
 }

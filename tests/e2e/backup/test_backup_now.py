@@ -1,0 +1,23 @@
+"""`backup now` builds on no backup that is known to be damaged."""
+
+import os
+
+import pytest
+
+from lab import Lab
+from windows import promise
+
+
+@pytest.mark.long
+def test_a_damaged_full_backup_gets_no_differential_one():
+    with Lab(("n1",)) as lab:
+        lab.recover()
+        lab.wait_for(lambda: "verified" in promise(lab), "the verification of the first backup")
+        lab.patch_config({"pause": True})  # Otherwise the daemon would make the full backup.
+        [first] = lab.repository.labels()
+        os.truncate(lab.repository.path / "backup/demo" / first / "bundle/1", 0)
+        assert lab.ctl("backup", "verify", on="n1", check=False).returncode == 1
+        lab.wait_for(lambda: first in str(lab.repository.backups()[0]["annotation"]), "its note")
+        lab.wait_for(lambda: not lab.ctl("backup", "now", on="n1", check=False).returncode,
+                     "a backup")
+        assert [one["type"] for one in lab.repository.backups()] == ["full", "full"]
