@@ -312,6 +312,11 @@ static enum status try_backup(
             "the last WAL before it arrived at %s. Choose an earlier time, or repair the archive",
             recovery_print_time(recovery, reach.arrived_wall_ms * 1000, time));
     }
+    if (reach.end.timeline == plan->line && plan->line > backup->timeline &&
+        !backups_archive_has_history(choice->line.archive, plan->line)) {
+        err_add_context(err, "the archive lacks %08" PRIX32 ".history", plan->line);
+        return err->status;
+    }
     wal_segment_print(
         reach.end.timeline, reach.end.lsn, (struct wal_shape){.segment_bytes = segment_bytes},
         time);
@@ -351,6 +356,12 @@ static enum status choose_backup(struct choice *choice, struct err *err)
     }
     if (try_backup(choice, backup, err) != STATUS_OK || backup == NULL) {
         return err->status;
+    }
+    for (const struct backups_item *at = backup; at < choice->backups.items + choice->backups.count;
+         at++) {
+        if (at->is_broken && backups_first_wall_ms(at) <= wall_ms) {
+            (void)printf("The backup %s is damaged, so an older one takes its place\n", at->label);
+        }
     }
     text_copy_cut(plan->label, sizeof plan->label, backup->label);
     plan->major = backup->major;

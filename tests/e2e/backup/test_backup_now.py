@@ -5,6 +5,7 @@ import os
 import pytest
 
 from lab import Lab
+from test_restore_exact import await_backup, copy_of
 from windows import promise
 
 
@@ -21,3 +22,9 @@ def test_a_damaged_full_backup_gets_no_differential_one():
         lab.wait_for(lambda: not lab.ctl("backup", "now", on="n1", check=False).returncode,
                      "a backup")
         assert [one["type"] for one in lab.repository.backups()] == ["full", "full"]
+        lab.ctl("backup", "now", "--full", on="n1")
+        last = await_backup(lab)
+        os.truncate(lab.repository.path / "backup/demo" / last / "bundle/1", 0)
+        assert lab.ctl("backup", "verify", on="n1", check=False).returncode == 1
+        lab.wait_for(lambda: last in str(lab.repository.backups()[1]["annotation"]), "its note")
+        assert f"{last} is damaged, so an older" in copy_of(lab, "latest", query="SELECT 1")[0]

@@ -6,7 +6,7 @@ import subprocess
 
 from lab import Lab
 from test_restore import restore
-from test_restore_exact import copy_of, now, start_story
+from test_restore_exact import copy_of, damaged, now, refusal, start_story
 
 
 def test_commits_during_the_pause_of_a_restore_can_be_restored():
@@ -25,3 +25,5 @@ def test_commits_during_the_pause_of_a_restore_can_be_restored():
         assert copy_of(lab, between)[1] == [1]
         assert copy_of(lab, stop.isoformat())[1] == [1, 2]
         assert copy_of(lab, now(lab))[1] == []
+        with damaged(lab, "archive/*/*/*.history"):
+            assert re.search(r"lacks \w{8}.history", refusal(lab, now(lab), "--check"))
