@@ -58,7 +58,7 @@ def test_a_server_becomes_a_cluster_that_survives_its_loss():
 
         with one_server.writing(n1.net, manual.here("host=10.0.0.1 sslmode=disable")) as first:
             one_server.wait_for_an_order(n1)
-            setup, code = begin(n1, SETUP, "y\n")
+            setup, code = begin(n1, f"env --default-signal=INT {SETUP}", "y\n")
             succeed(n2, JOIN, code)
             wait_for(lambda: "no connection to peer" in (n2.log() or ""), "daemon on n2")
             setup.send_signal(signal.SIGINT)
