@@ -42,6 +42,8 @@ def pytest_sessionstart():
     # of xdist may run in another thread, where no handler can be set.
     if threading.current_thread() is threading.main_thread():
         signal.signal(signal.SIGTERM, lambda *_: pytest.exit("terminated"))
+        # A background job ignores Ctrl-C, and the commands that tests interrupt would inherit that.
+        signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 @pytest.fixture(scope="module")

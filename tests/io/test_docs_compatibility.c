@@ -283,7 +283,7 @@ static bool is_metric(const char *name)
     metrics_print(&show, &text);
     text_init(&text, sample, sizeof sample);
     /* A sound cluster has no sample of the findings. */
-    text_addf(&text, text_equal(name, "pgbaton_finding") ? "\n# TYPE %s " : "\n%s{", name);
+    text_addf(&text, text_starts_with(name, "pgbaton_finding") ? "\n# TYPE %s " : "\n%s{", name);
     return strstr(data, sample) != NULL;
 }
 

@@ -17,7 +17,8 @@ MACRO = re.compile(r"#define (\w+)\(([^)]*)\.\.\.\)[\s\\]*\w+\([^\n]*FINDING_CAL
 def count_names() -> dict[str, int]:
     tables = "".join(path.read_text() for path in ROOT.glob("findings/table*.h"))
     return {f"FINDING_{code}": len(set(re.findall(r"\{\*?(\w+)\}", row)))
-            for code, row in re.findall(r"^(?:ROW|SHARED)\((\w+),(.*(?:\n .*)*)", tables, re.MULTILINE)}
+            for code, row in re.findall(r"^(?:ROW|SHARED)\((\w+),(.*(?:\n .*)*)", tables,
+                                        re.MULTILINE)}
 
 
 def split_arguments(source: str, start: int) -> list[str]:

@@ -149,7 +149,8 @@ def test_the_call_gets_the_answer_of_the_reference(cluster, call):
 def test_a_node_has_the_metrics_of_the_reference(cluster):
     def metrics():
         said = succeed(replica, "curl -sf http://localhost:8008/metrics")
-        return "_backup_verified_" in said and set(re.findall(r"^# TYPE (\w+) (\w+)$", said, re.MULTILINE))
+        return "_backup_verified_" in said and set(
+            re.findall(r"^# TYPE (\w+) (\w+)$", said, re.MULTILINE))
 
     replica = cluster.whole()[1]
     assert wait_for(metrics, "metrics of the backups") == {
