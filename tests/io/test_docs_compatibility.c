@@ -278,6 +278,7 @@ static bool is_metric(const char *name)
     struct text text;
 
     api_node_init(&node);
+    node.facts.backups.windows.are_known = true;
     show = api_node_show(&node);
     text_init(&text, data, sizeof data);
     metrics_print(&show, &text);
