@@ -87,7 +87,8 @@ enum status cluster_edit(struct ctl *ctl, cluster_editor *edit, void *context, s
         status = patch->count == 0 && !tree_full(&ctl->tree)
                      ? STATUS_OK
                      : cluster_patch(ctl, patch, etag, &code, err);
-    } while (status != STATUS_OK && (code == 409 || code == 412) && await_more(&await));
+    } while (status != STATUS_OK && (code == 409 || code == 412 || code == 503) &&
+             await_more(&await));
     return status;
 }
 

@@ -22,7 +22,8 @@ typedef enum status cluster_editor(
 
 /*
  * Reads the configuration, and sends the patch of `edit` with If-Match, unless it is empty. If
- * somebody else was faster, it begins again. REFUSED, with "CODE, WORDS", if the cluster says no.
+ * somebody else was faster, or the node has not read the last change yet, it begins again. REFUSED,
+ * with "CODE, WORDS", if the cluster says no.
  */
 MUST_CHECK enum status cluster_edit(
     struct ctl *ctl, cluster_editor *edit, void *context, struct err *err);

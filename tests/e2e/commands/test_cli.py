@@ -743,6 +743,16 @@ def test_a_failover_in_a_pause_does_not_trust_that_the_primary_runs(cluster):
     assert '"n2" has more WAL than "n3"' in said and "if the primary still runs" in said
 
 
+def test_the_note_of_an_operation_is_written_again_if_the_node_was_not_ready(cluster):
+    note = {"kind": "restore", "node": "n1", "back": "restore --undo"}
+    cluster.view["pause"] = True
+    cluster.answer_all("POST /failover", 200, "Successfully failed over")
+    cluster.answer_all("GET /config", 200, {"pause": True, "pgbaton_operation": note})
+    cluster["n1"].answers["PATCH /config"] = [(503, "not known here yet"), (200, {})]
+    done = cluster.ctl("failover", "--candidate", "n3", "--force")
+    assert "not known here yet" not in done.stderr + well(done)
+
+
 def test_a_failover_names_a_node_that_has_more(cluster):
     cluster.view["members"][0]["state"] = "unknown"  # The cluster is paused, say.
     cluster.answer_all("POST /failover", 200, "Successfully failed over")
