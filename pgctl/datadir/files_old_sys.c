@@ -609,6 +609,20 @@ enum status files_keep_old(
     return status;
 }
 
+enum status files_set_old_partial(const struct files *files, bool is_partial, struct err *err)
+{
+    struct old *old = new_old(files);
+    enum status status = STATUS_OK;
+
+    if (is_in_state(old, KEPT)) {
+        status = read_list(old, err);
+        old->was_partial = is_partial;
+        status = status != STATUS_OK ? status : write_list(old, err);
+    }
+    free(old);
+    return status;
+}
+
 bool files_old_is_inside(const struct files *files)
 {
     struct old *old = new_old(files);

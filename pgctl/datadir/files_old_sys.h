@@ -28,6 +28,11 @@ bool files_has_room(const struct files_room *room);
 MUST_CHECK enum status files_keep_old(
     const struct files *files, struct files_plan *plan, bool needs_empty, struct err *err);
 
+/* Says whether the kept files come back as a partial directory, in which no server starts. Nothing
+ * happens if none are kept. */
+MUST_CHECK enum status files_set_old_partial(
+    const struct files *files, bool is_partial, struct err *err);
+
 /* True if some of the old files are kept inside of their folder. */
 bool files_old_is_inside(const struct files *files);
 

@@ -201,14 +201,13 @@ static void test_a_rewind_under_load_becomes_consistent_by_streaming(void **stat
     WAIT_FOR(b, ended);
 }
 
-static void test_a_stop_cancels_a_reinit_and_the_old_files_are_back(void **state)
+static void test_a_stop_cancels_a_clone_and_leaves_it_partial(void **state)
 {
     struct pg_action clone = towards(PG_ACTION_CLONE, b);
     struct pg_action stop = new_action(PG_ACTION_STOP);
-    const uint64_t id = a->facts.record.data_dir_id;
 
     (void)state;
-    clone.is_reinit = true;
+    clone.is_reinit = true; /* Any other clone brings the old files back. */
     do_stop(a, PG_STOP_IMMEDIATE);
     stop.stop = PG_STOP_IMMEDIATE;
     local_start(a->local, &clone);
@@ -217,7 +216,7 @@ static void test_a_stop_cancels_a_reinit_and_the_old_files_are_back(void **state
     WAIT_FOR(a, a->done.id == stop.id);
     assert_int_equal(a->cancelled.id, clone.id);
     assert_int_equal(a->done.result, PG_RESULT_OK);
-    WAIT_FOR(a, a->facts.data == PG_DATA_VALID && a->facts.record.data_dir_id == id);
+    WAIT_FOR(a, a->facts.data == PG_DATA_PARTIAL || a->facts.data == PG_DATA_EMPTY);
     do_towards(a, PG_ACTION_CLONE, b);
     assert_int_equal(a->facts.data, PG_DATA_VALID);
     assert_int_equal(a->facts.record.marker_epoch, 5);
@@ -268,7 +267,7 @@ int main(void)
         cmocka_unit_test(test_a_rewind_that_breaks_off_leaves_no_database),
         cmocka_unit_test(test_a_rewind_that_is_cancelled_leaves_no_database),
         cmocka_unit_test(test_a_rewind_under_load_becomes_consistent_by_streaming),
-        cmocka_unit_test(test_a_stop_cancels_a_reinit_and_the_old_files_are_back),
+        cmocka_unit_test(test_a_stop_cancels_a_clone_and_leaves_it_partial),
         cmocka_unit_test(test_a_rewind_that_cannot_reach_its_source_changes_nothing),
         cmocka_unit_test(test_a_rewind_for_an_older_timeline_of_its_source_changes_nothing),
     };

@@ -86,6 +86,7 @@ struct clone {
     uint64_t source_lacks; /* As pg_facts.lacked_tablespaces. */
     bool has_to_restore;   /* It may have moved files, and has not succeeded. */
     enum restoring restoring;
+    bool is_inside; /* `reinit` keeps the old files in their own folder, as at a mount point. */
     atomic_bool is_cancelled;
     struct files_room had;  /* Before the copy began. */
     char damaged_file[128]; /* The first one of the source with a wrong checksum; "": none. */
@@ -435,7 +436,10 @@ static void try_next_method(struct local *local, const char *why)
     while (damaged[0] != '\0' && method != NULL && text_equal(method, "basebackup")) {
         method = method_at(local, ++local->attempt); /* It would meet the same page. */
     }
-    if (method == NULL && damaged[0] != '\0') {
+    /* A further method of `reinit` might need the place of the only sound files. */
+    if (damaged[0] != '\0' &&
+        (method == NULL ||
+         (local->clone->is_reinit && local->clone->old == OLD_KEPT && local->clone->is_inside))) {
         log_warning("clone failed: %s", why);
         local_finish(local, PG_RESULT_DAMAGED, (struct pg_position){0}, "%s", damaged);
         return;
@@ -833,7 +837,9 @@ static enum status clear_way_for_reinit(struct job *job, struct clone *clone, st
     if (try_to_keep(job, clone, err) == STATUS_OK) {
         log_info("the old files are kept until the clone is whole");
         clone->old = OLD_KEPT;
-        return STATUS_OK;
+        clone->is_inside = files_old_is_inside(&job->files);
+        /* The next daemon knows nothing of this `reinit`, and must not serve these files. */
+        return files_set_old_partial(&job->files, true, err);
     }
     log_warning("the old files go before the clone, because %s", err->text);
     return give_up_old(job, clone, err);
@@ -1275,7 +1281,11 @@ void clone_cancel(struct local *local)
 
 static enum status work_restore(struct job *job, struct err *err)
 {
-    return files_put_back_old(&job->files, true, err);
+    const bool *may_serve = job_args(job, sizeof *may_serve);
+    const enum status status =
+        *may_serve ? files_set_old_partial(&job->files, false, err) : STATUS_OK;
+
+    return status == STATUS_OK ? files_put_back_old(&job->files, true, err) : status;
 }
 
 static void after_restore(struct local *local, struct job *job)
@@ -1289,6 +1299,8 @@ static void after_restore(struct local *local, struct job *job)
 
 void clone_note_end(struct local *local)
 {
+    bool may_serve;
+
     if (local->clone == NULL || !local->clone->has_to_restore) {
         return;
     }
@@ -1296,7 +1308,9 @@ void clone_note_end(struct local *local)
     local->clone->restoring = RESTORING_FILES;
     local->up.control_mtime_ns = 0;
     forget_files(local);
-    job_submit(job_new(local, work_restore, after_restore));
+    may_serve =
+        local->clone->is_reinit && !local->closing && !atomic_load(&local->clone->is_cancelled);
+    job_submit(JOB_NEW(local, work_restore, after_restore, may_serve));
 }
 
 bool clone_is_restoring(const struct local *local)

@@ -75,3 +75,20 @@ def test_reinit_succeeds_without_room_for_both_copies():
         (node.data / "base/ballast").write_bytes(bytes(shutil.disk_usage(node.home).free * 2 // 3))
         lab.ctl("reinit", node.name, "--force", "--wait")
         assert "the old files go before the clone" in node.log.read_text()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("end", ["kill_node", "stop_daemon"])
+def test_a_restart_during_reinit_does_not_bring_the_old_data_back(lab, end):
+    node = lab.node(lab.replicas()[0])
+    witness = node.data / "base/of-the-old-data"
+    witness.touch()
+    node.change_settings({"postgresql": {"basebackup": {"max-rate": "100k"}}})
+    lab.ctl("reload", node.name, "--force")
+    lab.ctl("reinit", node.name, "--force")
+    lab.wait_for(lambda: not witness.exists() and any(node.data.glob("*/backup_label")), "a clone")
+    getattr(lab, end)(node.name)
+    node.change_settings({"postgresql": {"basebackup": None}})
+    lab.start(node.name)
+    lab.wait_until_healthy()
+    assert not witness.exists()
