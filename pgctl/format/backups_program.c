@@ -70,11 +70,11 @@ struct backups_program backups_read_program(const char *output)
 
 void backups_public_reason(const char *error, char *reason, size_t size)
 {
-    /* Such an error names only a file or a host. */
+    /* Such an error names only a file. */
     static const char *const of_system[] = {
-        "Permission denied",  "No space left on device",   "Disk quota exceeded",
-        "Input/output error", "Read-only file system",     "Stale file handle",
-        "Connection refused", "No such file or directory",
+        "Permission denied",         "No space left on device", "Disk quota exceeded",
+        "Input/output error",        "Read-only file system",   "Stale file handle",
+        "No such file or directory",
     };
     const char *at = error;
     const char *quote;
