@@ -44,6 +44,7 @@ struct backups_item {
     char node[CONF_NAME_MAX];
     bool is_repair;
     bool follows_gap;
+    bool is_scheduled;           /* An expiry was to follow this backup. */
     uint64_t tablespace_wall_ms; /* After this time a tablespace was made that older ones lack. */
 };
 

@@ -85,6 +85,7 @@ static bool read_item(const struct node *stanza, const struct node *node, struct
         .cluster = (uint32_t)strtoul(text_at(node, NOTED BACKUPS_CLUSTER), NULL, 16),
         .is_repair = text_equal(text_at(node, NOTED BACKUPS_REASON), "repair"),
         .follows_gap = text_equal(text_at(node, NOTED BACKUPS_REASON), "gap"),
+        .is_scheduled = text_equal(text_at(node, NOTED BACKUPS_REASON), "schedule"),
         .tablespace_wall_ms = number_at(node, NOTED BACKUPS_TABLESPACE),
     };
     text_copy_cut(item->node, sizeof item->node, text_at(node, NOTED BACKUPS_NODE));

@@ -316,6 +316,21 @@ static bool may_expire(const struct backup *backup)
             !survey_has_room(&backup->survey));
 }
 
+/* A restart forgets that an expiry is due, and on a full volume no next backup would bring one. */
+static bool is_expiry_due(const struct local *local, bool wants_verify)
+{
+    const struct backup *backup = local->backup;
+    const bool has_room = survey_has_room(&backup->survey);
+
+    if (!backup->wants_expiry) {
+        return !has_room && !backup->has_made_room && !wants_verify &&
+               (plan_expiry(local).kept != NULL || backup->survey.newest.is_scheduled);
+    }
+    /* Without a listing nobody knows whether the only backup that would stay has its WAL. */
+    return (!wants_verify || backup->has_verified) &&
+           (backup->survey.failure[0] == '\0' || !has_room || plan_expiry(local).fulls != 1);
+}
+
 /* Back up, judge, and only then expire. */
 static enum task find_chore(const struct local *local)
 {
@@ -335,10 +350,7 @@ static enum task find_chore(const struct local *local)
     }
     wants_verify = local->dynamic.backup.verify && program->annotates &&
                    !backup->has_tried_verify && full->stop_wall_ms > backup->found.verified.wall_ms;
-    if (program->expires && may_expire(backup) &&
-        (backup->wants_expiry ? !wants_verify || backup->has_verified
-                              : !backup->has_made_room && !survey_has_room(&backup->survey) &&
-                                    plan_expiry(local).kept != NULL)) {
+    if (program->expires && may_expire(backup) && is_expiry_due(local, wants_verify)) {
         return TASK_EXPIRE;
     }
     return wants_verify ? TASK_VERIFY : TASK_NONE;
@@ -761,6 +773,8 @@ static void add_annotations(const struct local *local, bool is_repair, struct te
     backups_add_note(out, BACKUPS_DAMAGE, &backup->found.damage);
     if (is_repair || expects_gap(local)) {
         backup_add_option(out, "annotation=" BACKUPS_REASON, is_repair ? "repair" : "gap");
+    } else if (backup->expires_next) {
+        backup_add_option(out, "annotation=" BACKUPS_REASON, "schedule");
     }
     if (has_new_tablespace(backup) && backups_newest(&backup->found) != NULL) {
         backups_add_note(
