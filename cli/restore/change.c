@@ -159,7 +159,13 @@ static int confirm(void *job)
     const char *question =
         is_undo(restore) ? "Undo the restore?" : "Take the whole cluster back to that time?";
 
-    return restore->force || prompt_confirm(question) ? CTL_OK : CTL_FAILED;
+    if (!restore->force && !prompt_confirm(question)) {
+        return CTL_FAILED;
+    }
+    return file_exists(restore->operation.journal)
+               ? ctl_error("another restore has begun on this node meanwhile, so this one does "
+                           "nothing; `" CTL_NAME " list` shows it")
+               : CTL_OK;
 }
 
 static bool serves(const struct restore *restore, const struct sight *sight)

@@ -149,6 +149,7 @@ def test_after_a_power_cut_it_goes_on_or_back(lab, then):
     if goes_on:
         restore(lab, "n1", "--to", moment, "--force", *STANZA)
     elif then == "is resumed":
+        assert "has not finished" in lab.ctl("resume", check=False).stderr
         assert lab.rest("n1", "/config", "PATCH", {"pause": None})[0] == 200
         assert "its pause was ended" in refused(lab, "n1", "--to", moment, "--force", *STANZA)
     elif then == "is undone":

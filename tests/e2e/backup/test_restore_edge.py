@@ -4,7 +4,7 @@ import datetime
 import re
 import subprocess
 
-from lab import Lab
+from lab import PATIENCE, Lab
 from test_restore import restore
 from test_restore_exact import copy_of, damaged, now, refusal, start_story
 
@@ -27,3 +27,15 @@ def test_commits_during_the_pause_of_a_restore_can_be_restored():
         assert copy_of(lab, now(lab))[1] == []
         with damaged(lab, "archive/*/*/*.history"):
             assert re.search(r"lacks \w{8}.history", refusal(lab, now(lab), "--check"))
+
+
+def test_a_late_yes_leaves_another_restore_alone():
+    with Lab(names=("n1",), dcs={"ttl": 10}) as lab:
+        start_story(lab)
+        words = ("--to", now(lab))
+        late = lab.net.popen("n1", [*lab._ctl_command("n1")[1], "restore", *words], text=True,
+                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        assert any("Unlogged tables" in line for line in late.stdout)
+        restore(lab, "n1", *words, "--force", status=1, env=["PGBATONCTL_KILL_AT=after:exchange"])
+        assert "another restore has begun" in late.communicate("y\n", timeout=PATIENCE)[1]
+        restore(lab, "n1", *words, "--force")
