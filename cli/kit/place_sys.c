@@ -400,10 +400,17 @@ enum status place_replace(
 static enum status run_systemctl(const char *const arguments[], struct err *err)
 {
     char output[OUTPUT_SIZE];
-    const int code = run_program(arguments, output, sizeof output);
+    struct text text;
+    int code;
 
+    text_init(&text, output, sizeof output);
+    /* A stop may take minutes, and the unit has its own limit. */
+    code = run_process(&(struct run){.argv = arguments, .output = &text}, err);
     output[strcspn(output, "\n")] = '\0';
-    if (code == -1) {
+    if (code == RUN_FAILED) {
+        text_copy_short(output, sizeof output, err->text);
+    }
+    if (code == RUN_MISSING) {
         return ERR(err, NOT_FOUND, "this machine has no systemd");
     }
     return code == 0 ? STATUS_OK
