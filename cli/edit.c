@@ -278,7 +278,6 @@ static void tell_unknown_codes(
     }
 }
 
-/* The cluster judges the errors, because its version may know other settings than this one. */
 /* A full backup comes no more often than any backup. Without `keep` the count is not known here. */
 static uint64_t describe_reach(const struct conf_backup *backup, struct text *out)
 {
@@ -302,20 +301,32 @@ static void tell_reach(
     char spans[2][128];
     struct text was;
     struct text will_be;
+    bool is_shorter;
 
     text_init(&was, spans[0], sizeof spans[0]);
     text_init(&will_be, spans[1], sizeof spans[1]);
-    if (before->stanza != NULL && wanted->stanza != NULL &&
-        (describe_reach(wanted, &will_be) < describe_reach(before, &was) ||
-         (before->keep == CONF_UNSET && wanted->keep != CONF_UNSET))) {
+    if (before->stanza == NULL || wanted->stanza == NULL) {
+        return;
+    }
+    is_shorter = describe_reach(wanted, &will_be) < describe_reach(before, &was);
+    if ((before->keep == CONF_UNSET) != (wanted->keep == CONF_UNSET)) {
+        text_addf(
+            out,
+            "Warning: after this change a restore can go back up to %s, and older backups expire\n",
+            will_be.data);
+    } else if (is_shorter) {
         text_addf(
             out,
             "Warning: a restore can go back up to %s now, and only up to %s after this change. "
-            "Older backups expire. A bare number means seconds, so write 12h or 7d\n",
-            was.data, will_be.data);
+            "Older backups expire%s\n",
+            was.data, will_be.data,
+            wanted->full_every_ms < before->full_every_ms
+                ? ". A bare number means seconds, so write 12h or 7d"
+                : "");
     }
 }
 
+/* The cluster judges the errors, because its version may know other settings than this one. */
 void edit_tell_warnings(
     struct tree *tree, const struct node *before, const struct node *wanted, struct text *out)
 {
