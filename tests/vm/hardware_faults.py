@@ -343,6 +343,8 @@ def test_a_primary_that_returns_to_a_snapshot_with_memory_gives_way(cluster):
         old.run("mount", "/srv/backup")
         for machine in cluster.machines.values():
             machine.set_clock()
+        cluster.wait_for(lambda: "lost WAL" in old.run("pgbatonctl", "list", ok=None),
+                         "finding of its lost WAL")
         cluster.wait_for(
             lambda: "Success" in old.run("pgbatonctl", "reinit", old.name, "--force", ok=None),
             "start of its clone")

@@ -15,17 +15,21 @@ from test_stays import kill_a_backend, next_primary, switch_wal
 from test_suspension import cut_all_links, wait_for_state
 
 OF_THE_MACHINE = ["clock_not_kept", "watchdog_missing", "disk_low"]  # For accept_findings.
+KILLS = []  # When a disturbance has let PostgreSQL crash.
 
 
 def kill_the_primarys_postmaster(lab, _):
+    KILLS.append(now())
     next_primary(lab, Lab.kill_postmaster)
 
 
 def kill_a_backend_of_the_primary(lab, _):
+    KILLS.append(now())
     next_primary(lab, kill_a_backend)
 
 
 def kill_a_replicas_postmaster(lab, replica):
+    KILLS.append(now())
     old = replica.postmaster()
     lab.kill_postmaster(replica.name)
     lab.wait_for(lambda: replica.postmaster() not in (None, old), "another postmaster")
@@ -143,7 +147,8 @@ def troubles(lab):
         if (level := cluster["verdict"]["level"]) != "ok":
             found |= {each["code"]: f"{each.get('member')}: {each['text']}"
                       for each in cluster["findings"] if each["level"] != "note"} or {level: ""}
-    found.pop("crash_loop", None)  # The disturbances do kill backends again and again.
+    if sum(now() - killed < 330 for killed in KILLS) > 1:  # The daemon counts five minutes.
+        found.pop("crash_loop", None)
     return found
 
 

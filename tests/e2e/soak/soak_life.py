@@ -69,8 +69,8 @@ def grow_old(lab, going_on):
             lab.ctl("switchover", "--force")
         lab.wait_until_synchronous()
     back_up(lab)
-    # A new primary waits a minute, so on a shorter schedule a few changes make a backup overdue.
-    lab.patch_config({"auto_backup": {"every": 1800, "full_every": 1800}})
+    # A new primary waits a minute, so on a shorter schedule a change of primary makes one overdue.
+    lab.patch_config({"auto_backup": {"every": 600, "full_every": 1200}})
 
 
 def in_background(lab, command):

@@ -58,7 +58,7 @@ class Life:
         lab.ctl("edit-config", "--force", "-s", f"accept_findings={disturbances.OF_THE_MACHINE}")
 
     def live(self, steps):
-        self.earliest()
+        self.whole_since = self.earliest()  # Only damage may leave a gap after this time.
         for take in steps:
             print(f"{text_of(time.time())} {take.__name__}, while {self.lab.wait_for_primary()} "
                   "is the primary", flush=True)
@@ -103,6 +103,8 @@ class Life:
         for name in lab.nodes:
             self.ledger.assert_right(ledger.read(lab, name), time.time(), name)
         lab.wait_for(self.has_archived, "the segments that an earlier primary has left")
+        gaps = [since for since, _ in self.windows()[1:] if since > self.whole_since]
+        assert not gaps, f"the archive has a new gap: {self.listed()}"
         self.check_copy(self.some_moment())
         disturbances.wait_until_ok(lab)
         self.checked = time.time()
@@ -241,6 +243,7 @@ def damage_the_repository(life):
     if kind != "cut backup":
         lab.wait_for(lambda: life.windows()[-1][0] >= damaged, "a window after the gap")
     disturbances.wait_until_ok(lab)
+    life.whole_since = life.windows()[-1][0]
     for window in life.windows()[-2:]:
         life.check_copy(window[1])
 
