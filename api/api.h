@@ -106,6 +106,7 @@ struct api_call {
 /* An answer. If `wait_id` is set, the answer is the reply with this id, which comes later. */
 struct api_answer {
     uint32_t code;
+    enum answer_code meaning;
     const char *type; /* A constant. */
     char *body;       /* On the heap, with a NUL; the owner of the answer frees it. NULL: none. */
     char etag[API_ETAG_SIZE]; /* "" for none. */

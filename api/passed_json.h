@@ -16,7 +16,8 @@ struct passed {
     uint32_t code;      /* 0: this is a call, else the answer to one. */
     const char *method; /* Of a call. */
     const char *path;
-    const char *text; /* The body of a call, or of its answer. */
+    const char *text;         /* The body of a call, or of its answer. */
+    enum answer_code meaning; /* Of an answer. */
 };
 
 /* Makes one text of it, on the heap. */

@@ -208,9 +208,12 @@ static void answer(
 static void answer_from(const struct server *server, struct conn *conn, struct api_answer *from)
 {
     struct conn_text *body = from->body == NULL ? NULL : conn_text_new(from->body);
+    char header[64];
 
+    (void)snprintf(
+        header, sizeof header, ANSWER_HEADER ": %s\r\n", answer_code_name(from->meaning));
     from->body = NULL;
-    answer(server, conn, from->code, body, from->type, from->etag);
+    answer_with(server, conn, from->code, body, from->type, from->etag, header);
     conn_text_drop(body);
 }
 
@@ -223,16 +226,18 @@ static void answer_sentence(
     answer_from(server, conn, &sentence);
 }
 
-/* To another node: `text` and a code are all there is. */
+/* To another node: the body and the codes are all there is. */
 static void tell_node(
-    struct server *server, const struct asker *asker, uint32_t code, const char *text)
+    struct server *server, const struct asker *asker, const struct api_answer *made)
 {
-    const struct passed passed = {.id = asker->id, .code = code, .text = text};
+    const struct passed passed = {
+        .id = asker->id, .code = made->code, .meaning = made->meaning, .text = made->body};
     char *message = passed_print(&passed);
 
     if (message == NULL || !api_send(server->api, asker->node, message)) {
         log_info(
-            "could not send an answer to the node that passed the request on: %u %s", code, text);
+            "could not send an answer to the node that passed the request on: %u %s", made->code,
+            made->body);
     }
     free(message);
 }
@@ -245,28 +250,28 @@ static void drop_views(struct server *server)
     }
 }
 
-/* The answer to a request for a change. Its caller sees the change in the next view. */
-static void tell(struct server *server, const struct asker *asker, uint32_t code, const char *text)
-{
-    drop_views(server);
-    if (asker->conn == NULL) {
-        tell_node(server, asker, code, text);
-    } else {
-        answer_sentence(server, asker->conn, code, text);
-    }
-}
-
-/* The same with what was made; takes its body. */
+/* Answers a request for a change, and takes the body. The caller sees the change in the next view.
+ */
 static void tell_made(struct server *server, const struct asker *asker, struct api_answer *made)
 {
     drop_views(server);
     if (asker->conn == NULL) {
-        tell_node(server, asker, made->code, made->body);
+        tell_node(server, asker, made);
         free(made->body);
         made->body = NULL;
     } else {
         answer_from(server, asker->conn, made);
     }
+}
+
+static void tell(
+    struct server *server, const struct asker *asker, uint32_t code, enum answer_code meaning,
+    const char *text)
+{
+    struct api_answer made = {.meaning = meaning};
+
+    api_answer_text(&made, code, text);
+    tell_made(server, asker, &made);
 }
 
 /* Views. */
@@ -559,7 +564,9 @@ static void free_call(struct call *call)
 }
 
 /* The reply is the answer, unless a better one is ready. */
-static void settle(struct server *server, struct call *call, uint32_t code, const char *text)
+static void settle(
+    struct server *server, struct call *call, uint32_t code, enum answer_code meaning,
+    const char *text)
 {
     if (code == 409 && may_repeat(call->repeat) && bears_conflict(call->repeat)) {
         call->answer.wait_id = 0;
@@ -572,7 +579,7 @@ static void settle(struct server *server, struct call *call, uint32_t code, cons
                                  : code == 200 && call->answer.keep_body) {
         tell_made(server, &call->asker, &call->answer);
     } else {
-        tell(server, &call->asker, code, text);
+        tell(server, &call->asker, code, meaning, text);
     }
     free_call(call);
 }
@@ -587,12 +594,13 @@ static struct call *find_call(const struct server *server, uint64_t id)
     return call;
 }
 
-void server_reply(struct server *server, uint64_t id, uint32_t code, const char *text)
+void server_reply(
+    struct server *server, uint64_t id, uint32_t code, enum answer_code meaning, const char *text)
 {
     struct call *call = find_call(server, id);
 
     if (call != NULL) {
-        settle(server, call, code, text);
+        settle(server, call, code, meaning, text);
     }
 }
 
@@ -616,13 +624,13 @@ static void improve(
     const struct api_action *action)
 {
     if (!api_start(server->api, action)) {
-        tell(server, asker, 503, NOT_NOW);
+        tell(server, asker, 503, ANSWER_PLAIN, NOT_NOW);
     } else if (server->call_count == SERVER_PENDING_MAX) {
         tell_made(server, asker, made);
     } else {
         add_call(server, asker, made, NULL);
         if (!api_examine(server->api, made, action)) {
-            server_reply(server, made->wait_id, 0, "");
+            server_reply(server, made->wait_id, 0, ANSWER_PLAIN, "");
         }
         return;
     }
@@ -645,15 +653,18 @@ static void begin(
         add_call(server, asker, made, repeat);
         if (!is_early && !api_start(server->api, action)) {
             server_reply(
-                server, id, 503, action->kind == API_ACTION_SEND ? NOT_CONNECTED : NOT_NOW);
+                server, id, 503, ANSWER_PLAIN,
+                action->kind == API_ACTION_SEND ? NOT_CONNECTED : NOT_NOW);
         }
         return;
     }
     free(repeat);
     if (id != 0) {
-        tell(server, asker, 503, "too many requests wait for their answers: try again later");
+        tell(
+            server, asker, 503, ANSWER_PLAIN,
+            "too many requests wait for their answers: try again later");
     } else if (!api_start(server->api, action)) {
-        tell(server, asker, 503, NOT_NOW);
+        tell(server, asker, 503, ANSWER_PLAIN, NOT_NOW);
     } else {
         tell_made(server, asker, made);
     }
@@ -686,7 +697,7 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
         log_warning("another node has sent a request that this node does not understand, or is no "
                     "member: ignored");
     } else if (passed.code != 0) {
-        server_reply(server, passed.id, passed.code, passed.text);
+        server_reply(server, passed.id, passed.code, passed.meaning, passed.text);
     } else {
         asker.id = passed.id;
         call = (struct api_call){
@@ -701,7 +712,7 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
             begin(server, &asker, &made, &action, NULL);
         } else {
             tell(
-                server, &asker, 501,
+                server, &asker, 501, ANSWER_PLAIN,
                 "the member does not take this request through another node: send it to its own "
                 "API address");
         }
@@ -966,7 +977,7 @@ void server_run(struct server *server)
     for (struct call *call = server->calls; call != NULL; call = next) {
         next = call->next;
         if (now_ms >= call->deadline_ms) {
-            settle(server, call, 503, STATUS_UNKNOWN);
+            settle(server, call, 503, ANSWER_UNKNOWN, STATUS_UNKNOWN);
         } else if (now_ms >= call->again_ms) {
             handle_again(server, call);
         }
@@ -978,7 +989,7 @@ void server_close(struct server *server)
 {
     while (server->calls != NULL) {
         settle(
-            server, server->calls, 503,
+            server, server->calls, 503, ANSWER_UNKNOWN,
             WORDS_UNKNOWN ": the daemon stops before the request is finished");
     }
     conns_run(server->conns); /* Sends what they are told. */

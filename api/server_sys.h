@@ -41,7 +41,8 @@ uint64_t server_timeout_ms(const struct server *server);
 void server_run(struct server *server);
 
 /* The reply to the request with this id. It is dropped if no caller waits for it any more. */
-void server_reply(struct server *server, uint64_t id, uint32_t code, const char *text);
+void server_reply(
+    struct server *server, uint64_t id, uint32_t code, enum answer_code meaning, const char *text);
 
 /* A text that another node has sent with api_ops.send(). */
 void server_passed(struct server *server, uint64_t from, const char *bytes, size_t size);

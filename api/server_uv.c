@@ -114,8 +114,15 @@ static void run_soon(struct api_server *server)
 
 void api_reply(struct api_server *server, uint64_t id, uint32_t code, const char *text)
 {
+    api_reply_as(server, id, code, ANSWER_PLAIN, text);
+}
+
+void api_reply_as(
+    struct api_server *server, uint64_t id, uint32_t code, enum answer_code meaning,
+    const char *text)
+{
     if (server->http != NULL) {
-        server_reply(server->http, id, code, text);
+        server_reply(server->http, id, code, meaning, text);
         run_soon(server);
     }
 }

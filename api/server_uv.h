@@ -26,6 +26,9 @@ void api_server_set_conf(struct api_server *server, const struct conf *conf);
 
 /* The reply to the request with this id. It may come from inside a function of api_ops. */
 void api_reply(struct api_server *server, uint64_t id, uint32_t code, const char *text);
+void api_reply_as(
+    struct api_server *server, uint64_t id, uint32_t code, enum answer_code meaning,
+    const char *text);
 
 /* What another node has sent by api_ops.send(): a call for this node, or the answer to one. */
 void api_passed(struct api_server *server, uint64_t from, const char *bytes, size_t size);

@@ -28,8 +28,7 @@
 #define WORDS_PEER_IS_WRONG    "wrong "
 #define WORDS_PEER_CERTIFICATE "its certificate"
 
-/* The answer to an action over HTTP is plain text, as Patroni's is. These words in it are its code.
- */
+/* Versions before 0.5.0 lack base/answer.h, and tell the answers to actions apart by these. */
 #define WORDS_TRY_AGAIN      "try this again"
 #define WORDS_BUSY           " already in progress"
 #define WORDS_UNKNOWN        "status unknown"

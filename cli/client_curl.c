@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/answer.h"
 #include "base/assert.h"
 #include "base/hosts_sys.h"
 #include "base/name.h"
@@ -94,18 +95,16 @@ static size_t on_body(char *data, size_t unit, size_t count, void *user)
     return size;
 }
 
-/* `line` is one header with its line end and without NUL; only the entity tag is of interest. */
-static size_t on_header(char *line, size_t unit, size_t count, void *user)
+/* `line` is one header with its line end and without NUL. */
+static void take_header(const char *line, size_t size, const char *name, char *to, size_t room)
 {
-    static const char name[] = "etag:";
-    const size_t size = unit * count;
-    struct client_answer *answer = ((struct exchange *)user)->answer;
-    const char *value = line + sizeof name - 1;
     const char *end = line + size;
+    const char *value;
 
-    if (size < sizeof name || !curl_strnequal(line, name, sizeof name - 1)) {
-        return size;
+    if (size <= strlen(name) || !curl_strnequal(line, name, strlen(name))) {
+        return;
     }
+    value = line + strlen(name);
     while (value < end && (*value == ' ' || *value == '\t')) {
         value++;
     }
@@ -113,10 +112,19 @@ static size_t on_header(char *line, size_t unit, size_t count, void *user)
         end--;
     }
     /* A tag that does not fit could not be sent back as it was: then there is none. */
-    if ((size_t)(end - value) < sizeof answer->etag) {
-        memcpy(answer->etag, value, (size_t)(end - value));
-        answer->etag[end - value] = '\0';
+    if ((size_t)(end - value) < room) {
+        memcpy(to, value, (size_t)(end - value));
+        to[end - value] = '\0';
     }
+}
+
+static size_t on_header(char *line, size_t unit, size_t count, void *user)
+{
+    const size_t size = unit * count;
+    struct client_answer *answer = ((struct exchange *)user)->answer;
+
+    take_header(line, size, "etag:", answer->etag, sizeof answer->etag);
+    take_header(line, size, ANSWER_HEADER ":", answer->meaning, sizeof answer->meaning);
     return size;
 }
 

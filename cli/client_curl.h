@@ -48,6 +48,7 @@ struct client_request {
 struct client_answer {
     long code;
     char etag[CLIENT_ETAG_SIZE]; /* Empty if there was none. */
+    char meaning[32];            /* The value of ANSWER_HEADER, or empty. */
     char *body;                  /* It ends with a NUL. It is NULL only after a failure. */
     size_t length;               /* bytes */
 };

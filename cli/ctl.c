@@ -12,6 +12,7 @@
 #include "cli/member.h"
 #include "cli/output/visible.h"
 #include "conf/tree_json.h"
+#include "findings/older.h"
 
 #define TREE_BYTES  ((size_t)96 << 20) /* Touched only as far as it is used. */
 #define ERROR_BYTES ((size_t)64 << 10)
@@ -74,6 +75,12 @@ const char *ctl_answer_text(struct client_answer *answer)
         answer->body[--answer->length] = '\0';
     }
     return answer->body;
+}
+
+enum answer_code ctl_answer_code(struct client_answer *answer)
+{
+    return answer->meaning[0] != '\0' ? answer_code_find(answer->meaning)
+                                      : older_answer_code(ctl_answer_text(answer));
 }
 
 static enum status join_url(const char *base, const char *path, char url[URL_SIZE], struct err *err)

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/answer.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "cli/client_curl.h"
@@ -115,6 +116,9 @@ MUST_CHECK enum status ctl_send_to(
 
 /* The body, without the line feed that some nodes add. This changes the answer. */
 const char *ctl_answer_text(struct client_answer *answer);
+
+/* What an answer means. Its words decide only if an older node has sent no code. */
+enum answer_code ctl_answer_code(struct client_answer *answer);
 
 /* These put a text or `true` under a key of a body that is being made. */
 void ctl_put_text(struct ctl *ctl, struct node *body, const char *key, const char *text);

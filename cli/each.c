@@ -13,7 +13,7 @@ static int report(const struct each_call *call, const char *name, struct client_
         const struct each_meaning *meaning = &call->meanings[i];
 
         if (meaning->code == answer->code &&
-            (meaning->answer == ANSWER_PLAIN || meaning->answer == older_answer_code(body))) {
+            (meaning->answer == ANSWER_PLAIN || meaning->answer == ctl_answer_code(answer))) {
             const char *result = meaning->success ? "Success: " : "Failed: ";
 
             (void)printf(

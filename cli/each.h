@@ -6,7 +6,6 @@
 
 #include "cli/ctl.h"
 #include "cli/select.h"
-#include "findings/older.h"
 
 /* What an answer with a certain code means. The name of the member follows the text. */
 struct each_meaning {

@@ -8,7 +8,6 @@
 #include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
-#include "findings/older.h"
 
 #define LINE_SIZE 512
 #define LOOK_MS   250
@@ -34,8 +33,7 @@ int era_ask(struct ctl *ctl, const char *path, const struct node *body)
         if (ctl_send(ctl, &request, &answer, &err) != STATUS_OK) {
             status = ctl_fail(&err);
         } else if (answer.code != 200) {
-            is_early = older_answer_code(ctl_answer_text(&answer)) == ANSWER_TRY_AGAIN &&
-                       await_more(&await);
+            is_early = ctl_answer_code(&answer) == ANSWER_TRY_AGAIN && await_more(&await);
             if (!is_early) {
                 (void)printf("Failed: %ld, %s\n", answer.code, ctl_answer_text(&answer));
                 status = CTL_FAILED;

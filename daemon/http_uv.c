@@ -206,7 +206,9 @@ static bool go_on_alone(struct daemon *daemon, const struct command *command)
         why_not = era.why;
     }
     if (why_not != NULL) {
-        api_reply(daemon->api, command->id, code, why_not);
+        api_reply_as(
+            daemon->api, command->id, code, era.is_early ? ANSWER_TRY_AGAIN : ANSWER_PLAIN,
+            why_not);
         return false;
     }
     switch (engine_recover(daemon->engine, daemon_time(), command, &era)) {
@@ -395,6 +397,6 @@ void http_reply(void *owner, const struct ha_reply *reply)
 
     events_replied(daemon, reply);
     if (daemon->api != NULL) {
-        api_reply(daemon->api, reply->id, reply->code, reply->text);
+        api_reply_as(daemon->api, reply->id, reply->code, reply->meaning, reply->text);
     }
 }

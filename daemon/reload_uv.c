@@ -103,6 +103,7 @@ void reload_answer(struct daemon *daemon)
 {
     struct reloaded *last = &daemon->reloaded;
     const char *refusals = last->ask_id == 0 ? NULL : find_refusals(daemon);
+    enum answer_code meaning = ANSWER_RELOAD_IN_PART;
     char answer[ANSWER_SIZE];
     struct text text;
 
@@ -112,15 +113,18 @@ void reload_answer(struct daemon *daemon)
     }
     text_init(&text, answer, sizeof answer);
     if (last->failure[0] != '\0') {
+        meaning = ANSWER_RELOAD_FAILED;
         text_addf(&text, WORDS_RELOAD_FAILED "%s", last->failure);
     } else if (last->has_new_mistake) {
+        meaning = ANSWER_RELOAD_FAILED;
         text_addf(&text, WORDS_RELOAD_FAILED HAS_MISTAKES "%s%s", last->mistakes, refusals);
     } else if (refusals[0] != '\0') {
+        if (hash_refusals(refusals) != last->refusals_before) {
+            meaning = ANSWER_RELOAD_FAILED;
+        }
         text_addf(
             &text, "%sPostgreSQL refuses these settings, and all others are in effect:\n%s",
-            hash_refusals(refusals) != last->refusals_before ? WORDS_RELOAD_FAILED
-                                                             : WORDS_RELOAD_IN_PART,
-            refusals);
+            meaning == ANSWER_RELOAD_FAILED ? WORDS_RELOAD_FAILED : WORDS_RELOAD_IN_PART, refusals);
     } else if (last->waiting[0] != '\0') {
         text_addf(
             &text,
@@ -130,8 +134,9 @@ void reload_answer(struct daemon *daemon)
     } else if (last->mistakes[0] != '\0') {
         text_addf(&text, WORDS_RELOAD_IN_PART HAS_MISTAKES "%s", last->mistakes);
     } else {
+        meaning = ANSWER_PLAIN;
         text_add(&text, "reload scheduled");
     }
-    api_reply(daemon->api, last->ask_id, 202, answer);
+    api_reply_as(daemon->api, last->ask_id, 202, meaning, answer);
     last->ask_id = 0;
 }

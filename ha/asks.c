@@ -49,6 +49,7 @@ void asks_add(struct ha *ha, const struct command *command)
     ask->since_ms = ha->now_ms;
     ask->next_send_ms = ha->now_ms;
     ask->was_sent = false;
+    ask->is_called_off = false;
     ask->command = *command;
     ask->command.unpaused = command->kind == COMMAND_REQUEST_SET && !pause_is_set(ha);
     if (command->config != NULL) {
@@ -260,8 +261,16 @@ void asks_forwarded(struct ha *ha, const struct ha_message *message)
 static void end(struct ha *ha, struct ha_ask *ask, uint32_t code, const char *text)
 {
     ASSERT(ask->id != 0);
-    asks_reply(ha, ask->id, code, text);
+    asks_reply_as(ha, ask->id, code, ask->is_called_off ? ANSWER_CALLED_OFF : ANSWER_PLAIN, text);
     ask->id = 0;
+}
+
+/* Only an operator's command has an id. The leader ends a failed request without one. */
+void asks_cleared(struct ha *ha, const struct command *clear)
+{
+    for (uint32_t i = 0; i < HA_ASKS_MAX && clear->id != 0; i++) {
+        ha->asks[i].is_called_off |= ha->asks[i].id == clear->outcome.id;
+    }
 }
 
 void asks_refused(struct ha *ha, const struct ha_message *message)
@@ -377,7 +386,11 @@ void asks_tick(struct ha *ha)
             ask->since_ms = ha->now_ms;
         }
         if (is_given_up(ha, ask)) {
-            end(ha, ask, 503, why_unknown(ha, ask));
+            asks_reply_as(
+                ha, ask->id, 503,
+                ask->was_sent || may_be_decided(ha) ? ANSWER_UNKNOWN : ANSWER_PLAIN,
+                why_unknown(ha, ask));
+            ask->id = 0;
         } else if (ha->now_ms >= ask->next_send_ms) {
             send(ha, ask);
         }

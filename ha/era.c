@@ -201,7 +201,7 @@ uint64_t era_find_emptied_primary(const struct ha *ha)
 
 /* The lost nodes take no part any more when they come back. So what this node lacks, such as the
  * rest of a clone, nobody could give it. */
-static const char *judge_data(const struct ha *ha)
+static const char *judge_data(const struct ha *ha, struct ha_era *era)
 {
     const enum pg_data data = ha->facts.data;
 
@@ -209,6 +209,7 @@ static const char *judge_data(const struct ha *ha)
         return "a witness has no data with which a cluster could go on";
     }
     if (!ha->facts_known || data == PG_DATA_UNKNOWN) {
+        era->is_early = true;
         return "the daemon has not looked at its data directory yet; " WORDS_TRY_AGAIN;
     }
     if (data == PG_DATA_VALID && datadir_has(ha, FLAW_FORKED)) {
@@ -235,6 +236,7 @@ static const char *plan_failover(const struct ha *ha, struct ha_era *era)
                " list` says what helps";
     }
     if (somebody_heard_primary(ha)) {
+        era->is_early = true;
         return NOT_QUIET;
     }
     if (ha->settings.novote) {
@@ -275,14 +277,16 @@ static const char *plan_recovery(const struct ha *ha, struct ha_era *era)
             era->kept[era->kept_count++] = node;
         }
     }
-    return era->kept_count > 0 && somebody_heard_primary(ha) ? NOT_QUIET : NULL;
+    era->is_early = era->kept_count > 0 && somebody_heard_primary(ha);
+    return era->is_early ? NOT_QUIET : NULL;
 }
 
 const char *ha_plan_era(const struct ha *ha, bool is_failover, struct ha_era *era)
 {
-    const char *why_not = judge_data(ha);
+    const char *why_not;
 
     *era = (struct ha_era){.is_failover = is_failover, .after_epoch = find_highest_epoch(ha)};
+    why_not = judge_data(ha, era);
     why_not = why_not != NULL ? why_not : era_judge_successor(ha, era);
     if (why_not != NULL) {
         return why_not;

@@ -197,6 +197,7 @@ static void note_applied(struct ha *ha, const struct command *command)
         return;
     case COMMAND_REQUEST_CLEAR:
         ha_note(ha, HA_NOTE_REQUEST, 0, command->request.to, "%s", command->outcome.text);
+        asks_cleared(ha, command);
         return;
     case COMMAND_PAUSE:
         ha_note(

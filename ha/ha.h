@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/answer.h"
 #include "findings/operation.h"
 #include "ha/rules/sites.h"
 #include "ha/state/cluster.h"
@@ -207,7 +208,8 @@ struct ha_event {
 /* The reply to an ASK or a LOCAL event. */
 struct ha_reply {
     uint64_t id;
-    uint32_t code;                /* Like that of HTTP. */
+    uint32_t code; /* Like that of HTTP. */
+    enum answer_code meaning;
     char text[PG_TEXT_SIZE + 40]; /* What PostgreSQL or its files lack, after a few words. */
 };
 
@@ -343,6 +345,7 @@ struct ha_era {
     uint64_t after_epoch;  /* Of the logs that it hears. A member joins only a higher era. */
     bool discards;         /* It gives up newer data, so the operator must have asked for that. */
     char why[HA_WHY_SIZE]; /* The refusal for an operator who has not. */
+    bool is_early;         /* The reason for the refusal passes within seconds. */
 };
 /* Fills `era`, and returns NULL. Or returns why no era may begin here, and what helps. That text
  * may be in `era`. */

@@ -78,6 +78,7 @@ struct ha_ask {
     uint64_t since_ms;
     uint64_t next_send_ms;
     bool was_sent; /* A leader may have it. */
+    bool is_called_off;
     struct command command;
     char config[CLUSTER_CONFIG_SIZE];
 };
@@ -458,6 +459,8 @@ PRINTF(5, 6)
 void ha_note(
     struct ha *ha, enum ha_note_kind kind, uint64_t epoch, uint64_t node, const char *format, ...);
 struct ha_message *ha_message_new(struct ha *ha, enum ha_message_kind kind, uint64_t to);
+void asks_reply_as(
+    struct ha *ha, uint64_t id, uint32_t code, enum answer_code meaning, const char *text);
 void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text);
 /* Proposes the command, unless the same proposal is already on its way or a member does not know
  * this kind of command. */
@@ -738,6 +741,7 @@ enum choose_why_not request_judge(
 uint64_t asks_id(const struct command *command);
 void asks_add(struct ha *ha, const struct command *command);
 void asks_forwarded(struct ha *ha, const struct ha_message *message);
+void asks_cleared(struct ha *ha, const struct command *clear); /* When that has been applied. */
 void asks_refused(struct ha *ha, const struct ha_message *message);
 void asks_tick(struct ha *ha);
 

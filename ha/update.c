@@ -40,7 +40,8 @@ struct ha_message *ha_message_new(struct ha *ha, enum ha_message_kind kind, uint
     return message;
 }
 
-void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text)
+void asks_reply_as(
+    struct ha *ha, uint64_t id, uint32_t code, enum answer_code meaning, const char *text)
 {
     struct ha_reply *reply;
 
@@ -51,7 +52,13 @@ void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text)
     reply = &ha->update->replies[ha->update->reply_count++];
     reply->id = id;
     reply->code = code;
+    reply->meaning = meaning;
     text_copy_short(reply->text, sizeof reply->text, text);
+}
+
+void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text)
+{
+    asks_reply_as(ha, id, code, ANSWER_PLAIN, text);
 }
 
 bool leader_propose(struct ha *ha, const struct command *command)

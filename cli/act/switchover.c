@@ -17,7 +17,6 @@
 #include "cli/select.h"
 #include "cli/switching_sys.h"
 #include "cli/zone_sys.h"
-#include "findings/older.h"
 
 #define QUESTION_SIZE 2048
 
@@ -368,13 +367,13 @@ static int report(struct ctl *ctl, const struct switchover *change, struct clien
         text_addf(&ctl->text, " %s\n", body);
         return ctl_print(ctl);
     }
-    if (older_answer_code(body) == ANSWER_CALLED_OFF) {
+    if (ctl_answer_code(answer) == ANSWER_CALLED_OFF) {
         (void)printf("%s\n", body);
         return CTL_FAILED;
     }
     (void)printf(
         "%s %s: %ld, %s\n", name,
-        older_answer_code(body) == ANSWER_UNKNOWN ? "result unknown, details" : "failed, details",
+        ctl_answer_code(answer) == ANSWER_UNKNOWN ? "result unknown, details" : "failed, details",
         answer->code, body);
     return CTL_FAILED;
 }

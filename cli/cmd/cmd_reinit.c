@@ -13,7 +13,6 @@
 #include "cli/select.h"
 #include "cli/told.h"
 #include "cli/waiting.h"
-#include "findings/older.h"
 
 #define QUESTION_SIZE 2048
 #define POLL_MS       2000
@@ -54,7 +53,7 @@ static int send_reinit(
         (void)printf("Success: reinitialize for member %s\n", name);
         status = CTL_OK;
     } else {
-        *busy = older_answer_code(ctl_answer_text(&answer)) == ANSWER_BUSY;
+        *busy = ctl_answer_code(&answer) == ANSWER_BUSY;
         (void)printf(
             "Failed: reinitialize for member %s, status code=%ld, (%s)\n", name, answer.code,
             ctl_answer_text(&answer));

@@ -5,9 +5,13 @@
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/select.h"
-#include "findings/older.h"
 
 /* The code is 202 even if the member has refused its settings, because Patroni's is. */
+static const char *without(const char *body, const char *beginning)
+{
+    return text_starts_with(body, beginning) ? &body[strlen(beginning)] : body;
+}
+
 static int reload_member(struct ctl *ctl, const struct node *member)
 {
     const struct ctl_request request = {
@@ -27,15 +31,15 @@ static int reload_member(struct ctl *ctl, const struct node *member)
     if (answer.code != 200 && answer.code != 202) {
         (void)printf(
             "Failed: reload for member %s, status code=%ld, (%s)\n", name, answer.code, body);
-    } else if (older_answer_code(body) == ANSWER_RELOAD_FAILED) {
+    } else if (ctl_answer_code(&answer) == ANSWER_RELOAD_FAILED) {
         (void)printf(
-            "Failed: reload for member %s: %s\n", name, &body[strlen(WORDS_RELOAD_FAILED)]);
+            "Failed: reload for member %s: %s\n", name, without(body, WORDS_RELOAD_FAILED));
     } else {
         (void)printf(
             "%s member %s\n",
             answer.code == 200 ? "No changes to apply on" : "Reload request received for", name);
-        if (older_answer_code(body) == ANSWER_RELOAD_IN_PART) {
-            (void)printf("Warning: on member %s %s\n", name, &body[strlen(WORDS_RELOAD_IN_PART)]);
+        if (ctl_answer_code(&answer) == ANSWER_RELOAD_IN_PART) {
+            (void)printf("Warning: on member %s %s\n", name, without(body, WORDS_RELOAD_IN_PART));
         }
         status = CTL_OK;
     }

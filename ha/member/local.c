@@ -42,33 +42,38 @@ static bool may_restart(const struct ha *ha)
     return ha->facts.run == PG_RUN_UP || is_stopped_in_pause(ha) || is_failed_standby(ha);
 }
 
-static const char *why_no_restart(const struct ha *ha, const struct ha_restart *restart)
+struct refusal {
+    enum answer_code meaning;
+    const char *text; /* NULL: nothing is refused. */
+};
+
+static struct refusal why_no_restart(const struct ha *ha, const struct ha_restart *restart)
 {
     const struct pg_facts *facts = &ha->facts;
     const bool is_primary = facts->run == PG_RUN_UP ? !facts->in_recovery : ha_is_granted(ha);
     const char *role = ha_role_name(is_primary ? HA_ROLE_PRIMARY : HA_ROLE_REPLICA);
 
     if (ha->restart.wanted) {
-        return "restart" WORDS_BUSY;
+        return (struct refusal){ANSWER_BUSY, "restart" WORDS_BUSY};
     }
     if (ha->reinit.wanted) {
-        return "reinitialize" WORDS_BUSY;
+        return (struct refusal){ANSWER_BUSY, "reinitialize" WORDS_BUSY};
     }
     if (!may_restart(ha)) {
-        return "PostgreSQL is not running";
+        return (struct refusal){ANSWER_PLAIN, "PostgreSQL is not running"};
     }
     if (restart->role[0] != '\0' && !text_equal(restart->role, role) &&
         !text_equal(restart->role, ha_role_name(member_role_now(ha)))) {
-        return NOT_SATISFIED "server role does not match";
+        return (struct refusal){ANSWER_PLAIN, NOT_SATISFIED "server role does not match"};
     }
     if (restart->below_version != 0 && facts->server_version >= restart->below_version) {
         /* Older versions of pgbatonctl compare the whole answer. */
-        return WORDS_NOT_LOWER;
+        return (struct refusal){ANSWER_NOT_LOWER, WORDS_NOT_LOWER};
     }
     if (restart->pending_only && !facts->pending_restart) {
-        return NOT_SATISFIED WORDS_NOT_PENDING;
+        return (struct refusal){ANSWER_NOT_PENDING, NOT_SATISFIED WORDS_NOT_PENDING};
     }
-    return NULL;
+    return (struct refusal){ANSWER_PLAIN, NULL};
 }
 
 static void begin_restart(struct ha *ha, const struct ha_restart *restart, uint64_t reply)
@@ -151,12 +156,12 @@ static void unschedule(struct ha *ha, const struct ha_local *local)
 
 static void ask_restart(struct ha *ha, const struct ha_local *local)
 {
-    const char *why = why_no_restart(ha, &local->restart);
+    const struct refusal why = why_no_restart(ha, &local->restart);
 
     if (local->restart.at_wall_ms != 0) {
         schedule(ha, local);
-    } else if (why != NULL) {
-        asks_reply(ha, local->id, 503, why);
+    } else if (why.text != NULL) {
+        asks_reply_as(ha, local->id, 503, why.meaning, why.text);
     } else {
         begin_restart(ha, &local->restart, local->id);
     }
@@ -200,7 +205,7 @@ static void ask_reinit(struct ha *ha, const struct ha_local *local)
         (void)snprintf(
             text, sizeof text, "%s" WORDS_BUSY,
             ha->reinit.wanted ? "reinitialize" : pg_action_name(ha->action.kind));
-        asks_reply(ha, local->id, 503, text);
+        asks_reply_as(ha, local->id, 503, ANSWER_BUSY, text);
         return;
     }
     ha->reinit.since_ms = ha->reinit.wanted ? ha->reinit.since_ms : ha->now_ms;
@@ -330,7 +335,7 @@ static void look_at_schedule(struct ha *ha)
     } else if (ha->dynamic.pause) {
         why = "the cluster is paused";
     } else {
-        why = why_no_restart(ha, restart);
+        why = why_no_restart(ha, restart).text;
     }
     if (why == NULL) {
         ha_note(ha, HA_NOTE_REQUEST, ha->cluster.epoch, ha->self, "scheduled restart");

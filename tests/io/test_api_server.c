@@ -1076,7 +1076,8 @@ static void test_a_call_that_another_node_passed_on_is_answered_to_it(void **sta
     api_reply(server, node.asked_id, 200, "restarted");
     assert_int_equal(node.sent_to, API_NODE_N2);
     assert_string_equal(
-        node.sent, "{\"id\":\"00000000000000ab\",\"code\":200,\"text\":\"restarted\"}");
+        node.sent,
+        "{\"id\":\"00000000000000ab\",\"code\":200,\"answer\":\"plain\",\"text\":\"restarted\"}");
     (void)snprintf(text, sizeof text, call_text, "/config"); /* Not what this is for. */
     api_passed(server, API_NODE_N2, text, strlen(text));
     assert_non_null(strstr(node.sent, "\"code\":501"));

@@ -31,6 +31,7 @@ static void test_each_answer_has_its_code(void **state)
     (void)state;
     for (size_t code = 0; code < ARRAY_SIZE(answers); code++) {
         assert_int_equal(older_answer_code(answers[code]), code);
+        assert_int_equal(answer_code_find(answer_code_name((enum answer_code)code)), code);
     }
 }
 

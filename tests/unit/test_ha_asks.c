@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "findings/older.h"
 
 #define HOUR_MS 3600000u
 
@@ -26,6 +27,7 @@ static void assert_reply(uint64_t at, uint64_t id, uint32_t code, const char *te
     assert_non_null(reply);
     assert_string_equal(reply->text, text);
     assert_int_equal(reply->code, code);
+    assert_int_equal(reply->meaning, older_answer_code(text)); /* Older clients agree. */
 }
 
 static struct command switchover(uint64_t from, uint64_t to, uint64_t id, uint64_t scheduled_ms)

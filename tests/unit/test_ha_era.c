@@ -60,6 +60,7 @@ static void assert_refuses(bool is_failover, const char *words)
 
     assert_non_null(why_not);
     assert_non_null(strstr(why_not, words));
+    assert_int_equal(era.is_early, strstr(why_not, "try this again") != NULL);
 }
 
 /* --- Rule 42. --- */

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "base/time.h"
+#include "findings/older.h"
 #include "ha/ha_impl.h"
 #include "tests/lib/ha_lab.h"
 
@@ -58,6 +59,7 @@ static void assert_answer(uint64_t at, uint32_t code, const char *text)
     assert_non_null(reply);
     assert_string_equal(reply->text, text);
     assert_int_equal(reply->code, code);
+    assert_int_equal(reply->meaning, older_answer_code(text)); /* Older clients agree. */
 }
 
 static bool primary_is_stopped(const struct lab *any)

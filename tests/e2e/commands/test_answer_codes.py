@@ -1,0 +1,38 @@
+"""The answer to an action has a code, so that no program must read its sentence."""
+
+import base64
+import contextlib
+import json
+
+from lab import API_PASSWORD, API_USER, PATIENCE
+from test_cli import make_cluster  # noqa: F401
+
+
+def post(lab, path, body):
+    token = base64.b64encode(f"{API_USER}:{API_PASSWORD}".encode()).decode()
+    with contextlib.closing(lab.http("n1", PATIENCE)) as connection:
+        connection.request("POST", path, json.dumps(body), {"Authorization": f"Basic {token}"})
+        answer = connection.getresponse()
+        return answer.status, answer.headers["Pgbaton-Answer"]
+
+
+def test_an_answer_has_its_code_even_if_another_node_passes_it_on(lab):
+    for path in ("/restart", "/members/n2/restart"):
+        assert post(lab, path, {"restart_pending": True}) == (503, "not_pending")
+        assert post(lab, path, {"postgres_version": "10.1"}) == (503, "not_lower")
+    assert post(lab, "/reload", {}) == (202, "plain")
+    file = lab.nodes["n1"].settings_file
+    before = file.read_text()
+    try:
+        file.write_text("[")
+        assert post(lab, "/reload", {}) == (202, "reload_failed")
+    finally:
+        file.write_text(before)
+        post(lab, "/reload", {})
+
+
+def test_the_code_decides_and_not_the_words(cluster):
+    for words, code, status in (("no", "reload_failed", 1), ("reload failed: no", "plain", 0)):
+        cluster.answer_all("POST /reload", 202, words, ("pgbaton-answer", code))
+        done = cluster.ctl("reload", "demo", "n1", "--force")
+        assert done.returncode == status and ("n1: no\n" in done.stdout) == bool(status), done
