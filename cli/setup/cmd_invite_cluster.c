@@ -20,43 +20,93 @@ struct invitation {
     struct node *offer; /* See standby.c. Its "nodes" has the addresses of both sites as keys. */
 };
 
+/* A line that asks for a password must not hide the line by which a role logs in without one. */
+static bool needs_line(
+    const struct node *old, const struct conf_user *user, bool replicates, const char *host)
+{
+    return user->username != NULL && user->password != NULL &&
+           hba_find_method(old, user->username, replicates, host, "trust") == NULL &&
+           hba_find_method(old, user->username, replicates, host, "cert") == NULL;
+}
+
+/* Returns pg_hba with lines for the invited nodes at its top. The invited site also needs lines for
+ * the nodes of this one, which follow it after a change of sites. */
+static struct node *make_lines(
+    struct ctl *ctl, const struct invitation *job, const struct node *old, bool is_for_invited)
+{
+    const struct conf_postgresql *own = &job->node.postgresql;
+    const struct conf_user *users[] = {&own->replication, &own->superuser, &own->rewind_user};
+    const char *type = job->node.file.conf.tls.node_file != NULL ? "hostssl" : "host";
+    struct node *lines = tree_list(&ctl->tree);
+    struct node *known = tree_map(&ctl->tree);
+    char from[HBA_ADDRESS_SIZE];
+
+    for (const struct node *at = old->first; at != NULL; at = at->next) {
+        ctl_put_true(ctl, known, at->text);
+    }
+    /* The method md5 asks for SCRAM, unless the role has an MD5 password. */
+    SERVER_EACH (job->offer, "nodes") {
+        for (size_t i = 0; i < ARRAY_SIZE(users); i++) {
+            if ((is_for_invited || member_flag(at->parent, at->key)) &&
+                needs_line(old, users[i], i == 0, at->key)) {
+                const char *line = server_print(
+                    ctl, "%s %s %s %s %s", type, i == 0 ? "replication" : "all", users[i]->username,
+                    hba_address(at->key, from), member_field(job->offer, "method"));
+
+                tree_append(lines, member_flag(known, line) ? NULL : tree_string(&ctl->tree, line));
+                ctl_put_true(ctl, known, line);
+            }
+        }
+    }
+    for (const struct node *at = old->first; at != NULL; at = at->next) {
+        tree_append(lines, tree_copy(&ctl->tree, at));
+    }
+    return lines;
+}
+
 static enum status let_in(
     struct ctl *ctl, const struct node *config, struct node *patch, void *context, struct err *err)
 {
     struct invitation *job = context;
     const struct conf_postgresql *own = &job->node.postgresql;
-    const struct node *old = tree_get(config, "postgresql.pg_hba");
-    const struct conf_user *users[] = {&own->replication, &own->superuser, &own->rewind_user};
-    const bool has_tls = job->node.file.conf.tls.node_file != NULL;
-    struct node *lines = tree_list(&ctl->tree);
-    struct node *known = tree_map(&ctl->tree);
-    char from[HBA_ADDRESS_SIZE];
+    const struct node *shared = tree_get(config, "postgresql.pg_hba");
+    const struct node *old;
+    const struct node *lines;
 
     this_node_apply(&job->node, config);
-    if (old == NULL || hba_lines(own) == NULL || !tree_equal(old, hba_lines(own))) {
+    old = hba_lines(own);
+    if (old == NULL) {
         return ERR(err, REFUSED, "first move all of pg_hba to postgresql.pg_hba, with edit-config");
     }
-    SERVER_EACH (config, "postgresql.pg_hba") {
-        ctl_put_true(ctl, known, at->text);
-    }
-    /* The method md5 asks for SCRAM, unless the role has an MD5 password. */
     SERVER_EACH (job->offer, "nodes") {
-        for (size_t i = 0; i < ARRAY_SIZE(users) && users[i]->username != NULL; i++) {
-            const char *line = server_print(
-                ctl, "host%s %s %s %s %s", has_tls ? "ssl" : "", i == 0 ? "replication" : "all",
-                users[i]->username, hba_address(at->key, from), member_field(job->offer, "method"));
-
-            tree_append(lines, member_flag(known, line) ? NULL : tree_string(&ctl->tree, line));
-            ctl_put_true(ctl, known, line);
+        if (own->replication.password == NULL &&
+            hba_ask(old, own->replication.username, at->key) == HBA_REFUSED) {
+            return ERR(
+                err, REFUSED,
+                "the nodes replicate without a password, so first give pg_hba your own lines for "
+                "%s",
+                at->key);
         }
     }
-    SERVER_EACH (config, "postgresql.pg_hba") {
-        tree_append(lines, tree_copy(&ctl->tree, at));
+    lines = make_lines(ctl, job, old, false);
+    if (shared != NULL && tree_equal(old, shared) &&
+        tree_get(job->node.file.conf.root, "postgresql.pg_hba") == NULL) {
+        server_put(ctl, patch, "postgresql.pg_hba", lines);
+    } else if (lines != NULL && lines->count > old->count) {
+        const struct node *line = lines->first;
+
+        for (uint32_t i = old->count; i < lines->count; i++, line = line->next) {
+            (void)printf("%s\n", line->text);
+        }
+        return ERR(
+            err, REFUSED,
+            "pg_hba comes from the settings files, or from pg_hba_primary. Put the lines above at "
+            "its top, for each node. Then reload, and run this command again");
     }
-    server_put(ctl, patch, "postgresql.pg_hba", lines);
     server_put(ctl, job->offer, SERVER_OFFERED "postgresql", tree_get(config, "postgresql"));
-    server_put(ctl, job->offer, SERVER_OFFERED "postgresql.pg_hba", lines);
-    if (has_tls) {
+    server_put(
+        ctl, job->offer, SERVER_OFFERED "postgresql.pg_hba", make_lines(ctl, job, old, true));
+    if (job->node.file.conf.tls.node_file != NULL) {
         ctl_put_true(ctl, patch, "shared_authority");
         server_put(ctl, job->offer, SERVER_OFFERED "shared_authority", patch->last);
     }

@@ -1,12 +1,14 @@
 """`invite-cluster` and `setup --standby-of`, by the lines of docs/standby-cluster.md."""
 
+import json
 import signal
 
 import pytest
+import yaml
 
 import manual
 import one_server
-from empty_machine import wait_for, wait_until_whole
+from empty_machine import SETTINGS, wait_for, wait_until_whole
 from lab import BareLab
 from one_server import CONTENT, begin, finish, line_of, refuse, sql, succeed
 from test_from_server import OF_THE_CLUSTER, shop
@@ -80,6 +82,44 @@ def test_a_second_site_follows_and_takes_over():
         assert not one_server.differences(parameters, primary) - OF_THE_CLUSTER
         assert "--stanza=b " in sql(primary, "SHOW archive_command")
         one_server.check_a_restore(primary)
+
+
+def test_an_invitation_hides_no_line_by_which_nodes_log_in_without_a_password():
+    def lines_of(machine):
+        return yaml.safe_load(succeed(machine, "pgbatonctl show-config"))["postgresql"]["pg_hba"]
+
+    with one_server.machines("a1", "b1", "c1") as (a1, b1, c1):
+        succeed(a1, manual.here("pgbatonctl setup a1=10.0.0.1 --ttl 10"))
+        one_server.wait_for_role([a1], "Leader")
+        own = ["local all all peer", manual.here("host replication replicator 10.0.0.0/30 trust")]
+        succeed(a1, f"pgbatonctl edit-config --force -s 'postgresql.pg_hba={json.dumps(own)}'")
+        sql(a1, "ALTER ROLE replicator PASSWORD NULL", "postgres")
+        invitation, code = begin(a1, manual.here("pgbatonctl invite-cluster b b1=10.0.0.2"))
+        succeed(b1, manual.here("pgbatonctl setup --cluster b b1=10.0.0.2 --standby-of 10.0.0.1"),
+                code)
+        finish(invitation)
+        for_a, for_b = (manual.here(f"host all postgres 10.0.0.{i}/32 scram-sha-256") for i in "12")
+        assert lines_of(a1) == [for_b, *own]
+        one_server.wait_for_role([b1], "Standby Leader")
+        assert lines_of(b1) == [for_a, for_b, *own]
+
+        settings = a1.settings()
+        settings["postgresql"]["pg_hba"] = own
+        (a1.root / SETTINGS).write_text(yaml.safe_dump(settings))
+        invite = manual.here("pgbatonctl invite-cluster c c1=10.0.0.3")
+        [for_c] = [line for line in refuse(a1, invite).splitlines() if line.startswith("host")]
+        settings["postgresql"]["pg_hba"] = [for_c, *own]
+        (a1.root / SETTINGS).write_text(yaml.safe_dump(settings))
+        invitation, code = begin(a1, invite)
+        succeed(c1, manual.here("pgbatonctl setup --cluster c c1=10.0.0.3 --standby-of 10.0.0.1"),
+                code)
+        finish(invitation)
+        assert c1.settings()["bootstrap"]["dcs"]["postgresql"]["pg_hba"] == [for_a, for_c, *own]
+
+        del settings["postgresql"]["authentication"]["replication"]["password"]
+        (a1.root / SETTINGS).write_text(yaml.safe_dump(settings))
+        assert "your own lines" in refuse(a1, manual.here("pgbatonctl invite-cluster c c=10.0.0.9"))
+        assert lines_of(a1) == [for_b, *own]
 
 
 @pytest.mark.bare("the second site must have no pg_hba in its configuration")
