@@ -182,6 +182,22 @@ static enum status add_stored(struct tree *tree, struct node *config, struct err
     return status;
 }
 
+/* Patroni and the daemon keep copies of their files with the data, even if the files lie in /etc.
+ * No copy stays, because a daemon would put it in the place of a missing file. */
+static enum status take_copies(struct err *err)
+{
+    static const char *const files[] = {
+        "./postgresql.conf", "./postgresql.base.conf", "./pg_hba.conf", "./pg_ident.conf"};
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < ARRAY_SIZE(files) && status == STATUS_OK; i++) {
+        const char *copy = DIRS_PATH("%s.backup", files[i]);
+
+        status = file_exists(files[i]) ? file_remove(copy, err) : file_rename(copy, files[i], err);
+    }
+    return status;
+}
+
 enum status heritage_take(struct ctl *ctl, const struct plan *plan, bool is_copy, struct err *err)
 {
     struct tree *tree = &ctl->tree;
@@ -195,7 +211,8 @@ enum status heritage_take(struct ctl *ctl, const struct plan *plan, bool is_copy
     if (chdir(plan->data_dir) != 0) {
         return ERR(err, IO, "could not enter \"%s\": %s", plan->data_dir, strerror(errno));
     }
-    if (server_read_control(plan->bin_dir, plan->data_dir, &control, err) != STATUS_OK) {
+    if (server_read_control(plan->bin_dir, plan->data_dir, &control, err) != STATUS_OK ||
+        take_copies(err) != STATUS_OK) {
         return err->status;
     }
     if (!file_exists("postgresql.conf")) {

@@ -8,10 +8,23 @@ from test_interrupted import needs_patroni
 TOOL = ("pgbackrest --stanza=demo --repo1-path=/srv/shared --log-level-file=off"
         f" --pg1-path=/var/lib/postgresql/{MAJOR}/demo")
 
+DATA, ETC = f"/var/lib/postgresql/{MAJOR}/demo", f"/etc/postgresql/{MAJOR}/demo"
+
+
+def lay_out_as_debian(machine):
+    """Only the files in /etc have pg_hba and lock_timeout."""
+    lines = "\n".join(machine.settings["bootstrap"]["dcs"]["postgresql"].pop("pg_hba"))
+    machine.shell(f"""pg_createcluster {MAJOR} demo -o lock_timeout=9min -o ssl=off -- -N
+        rm -r {DATA}
+        printf '%s\\n' 'host all all 127.0.0.1/32 trust' '{lines}' \
+            'host shop guest all reject' >{ETC}/pg_hba.conf""")
+    machine.change({"postgresql": {"config_dir": ETC}})
+
 
 @needs_patroni
 @pytest.mark.long
-def test_a_paused_cluster_of_patroni_is_lost_and_its_stanza_goes_on():
+@pytest.mark.parametrize("has_config_dir", [False, True])
+def test_a_paused_cluster_of_patroni_is_lost_and_its_stanza_goes_on(has_config_dir):
     with Machines(("n1",), outsiders=("new",)) as lab:
         old, new = lab["n1"], lab["new"]
         for machine in (old, new):
@@ -22,11 +35,15 @@ def test_a_paused_cluster_of_patroni_is_lost_and_its_stanza_goes_on():
                 "parameters": {"archive_mode": "on", "archive_command": f"{TOOL} archive-push %p"},
                 "recovery_conf": {"restore_command": f"{TOOL} archive-get %f %p"}}}},
             "postgresql": {"parameters": {"shared_preload_libraries": "pg_stat_statements"}}})
+        if has_config_dir:
+            lay_out_as_debian(old)
         lab.start_patroni()
         lab.sql("n1", "CREATE EXTENSION pg_stat_statements")
         assert lab.rest("n1", "/config", "PATCH", {"pause": True})[0] == 200
         stored = old.path(f"/var/lib/postgresql/{MAJOR}/demo/patroni.dynamic.json")
         lab.wait_for(lambda: "pause" in stored.read_text(), "the stored pause")
+        if has_config_dir:  # Patroni writes these copies there, but Debian's build does not.
+            old.shell(f"cd {DATA}; rm postgresql.conf pg_*.conf; cp {ETC}/*.conf.backup .")
         old.shell(f"{TOOL} stanza-create; {TOOL} --start-fast backup")
         lab.net.kill_all("n1")
 
@@ -39,3 +56,7 @@ def test_a_paused_cluster_of_patroni_is_lost_and_its_stanza_goes_on():
         login = f"host={new.address} user=tester password=tester dbname=postgres"
         assert lab.sql(login, "SHOW work_mem") == [("5MB",)]
         assert lab.sql(login, "SELECT FROM pg_stat_statements WHERE query ~ 'ALTER ROLE'") == []
+        if has_config_dir:
+            assert lab.sql(login, "SHOW lock_timeout") == [("9min",)]
+            assert "host shop guest all reject" in new.run("pgbatonctl", "show-config")
+            assert 'the backup lacks "conf.d"' in said, said
