@@ -2,9 +2,11 @@
  * `setup --from-backup`: the first data come from a repository of pgBackRest.
  */
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
@@ -17,6 +19,7 @@
 #include "cli/kit/repository/welcome.h"
 #include "cli/kit/run_sys.h"
 #include "cli/prompt_sys.h"
+#include "cli/setup/heritage_needs_sys.h"
 #include "cli/setup/heritage_sys.h"
 #include "cli/setup/setup.h"
 #include "conf/backup.h"
@@ -24,6 +27,10 @@
 #define MB          UINT64_C(1000000)
 #define SPARE_BYTES (256 * MB) /* For the WAL of the replay. */
 #define PORT        5432       /* It only names a socket in the data directory. */
+#define SKEW_MS     60000      /* The clock of a repository may be behind that of the primary. */
+#define TRIAL_DIR   PRODUCT_NAME "-check"
+
+static int try_recovery(struct setup *job, const char *dir);
 
 static int as_postgres(struct setup *job, int (*work)(void *job))
 {
@@ -33,6 +40,7 @@ static int as_postgres(struct setup *job, int (*work)(void *job))
         .argument = job,
         .user = RUN_POSTGRES,
         .dir = "/",
+        .outlives_signals = job->recovery.is_trial,
         .result = plan,
         .result_size = sizeof *plan};
     struct err err;
@@ -47,9 +55,32 @@ static int as_postgres(struct setup *job, int (*work)(void *job))
 
 /* --- Before anything changes --- */
 
+static int name_stanzas(const struct repository *repository, struct text line)
+{
+    char *names = NULL;
+    struct err err;
+
+    backup_add_command(&line, &repository->backup, NULL);
+    text_add(&line, " --log-level-console=off repo-ls backup");
+    if (repository_run(repository, line.data, &names, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    for (char *at = strchr(names, '\n'); at != NULL; at = strchr(at, '\n')) {
+        *at = at[1] == '\0' ? '\0' : ' ';
+    }
+    (void)ctl_error(
+        "the repository has no stanza \"%s\"%s%s", repository->backup.stanza,
+        names[0] == '\0' ? ", and no other one. Check its path, and that it is mounted"
+                         : ". Give one of these as --stanza: ",
+        names);
+    free(names);
+    return CTL_FAILED;
+}
+
 static int plan_recovery(void *argument)
 {
-    struct recovery *recovery = &((struct setup *)argument)->recovery;
+    struct setup *job = argument;
+    struct recovery *recovery = &job->recovery;
     const struct repository repository = {.backup = recovery->backup};
     struct backups backups;
     struct err err;
@@ -59,9 +90,13 @@ static int plan_recovery(void *argument)
     }
     if (repository_read(&repository, &backups, &err) != STATUS_OK) {
         return ctl_error(
-            "%s. If the repository is encrypted, check repo1-cipher-type and repo1-cipher-pass in "
-            "pgbackrest.conf",
+            "%s. In pgbackrest.conf, check the keys of a bucket, and for an encrypted repository "
+            "repo1-cipher-type and repo1-cipher-pass",
             err.text);
+    }
+    if (!backups.has_stanza) {
+        backups_free(&backups);
+        return name_stanzas(&repository, job->ctl->text);
     }
     backups_free(&backups);
     return recovery_plan(recovery, &err) == STATUS_OK &&
@@ -115,6 +150,17 @@ int from_backup_choose(struct setup *job)
     return CTL_OK;
 }
 
+/* Finds `dir` itself, or the nearest directory above it that exists. */
+static void find_existing(const char *dir, char found[DIRS_PATH_SIZE])
+{
+    text_copy_cut(found, DIRS_PATH_SIZE, dir);
+    while (!file_exists(found)) {
+        char *slash = strrchr(found, '/');
+
+        slash[slash == found] = '\0';
+    }
+}
+
 /* The repository does not tell the size of each tablespace, so all volumes count together. */
 static int check_places(void *argument)
 {
@@ -125,10 +171,7 @@ static int check_places(void *argument)
     uint64_t free_mb;
     struct err err;
 
-    text_copy_cut(above, sizeof above, recovery->dir);
-    while (!file_exists(above) && strrchr(above, '/') != above) {
-        *strrchr(above, '/') = '\0';
-    }
+    find_existing(recovery->dir, above);
     free_mb = links_free_bytes(above) / MB;
     if (fetch_find_tablespaces(recovery, &tablespaces, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -160,14 +203,20 @@ bool from_backup_keeps_stanza(const struct setup *job)
            (choice->backup == NULL || text_equal(choice->backup, choice->from_backup));
 }
 
-static enum status tell_last_wal(const struct repository *repository, struct err *err)
+/* The recovery would notice a time after the last WAL only at its end, which may take hours. */
+static enum status check_last_wal(
+    const struct setup *job, const struct repository *repository, struct err *err)
 {
+    const bool doubts_time = job->recovery.target.kind == RECOVERY_TIME && !job->choice.force;
     static struct backups_archive archive;
     struct backups backups;
     uint64_t last_ms = 0;
     char time[WHEN_SIZE];
     enum status status;
 
+    if (!doubts_time && !from_backup_keeps_stanza(job)) {
+        return STATUS_OK;
+    }
     if (repository_read(repository, &backups, err) != STATUS_OK) {
         return err->status;
     }
@@ -176,8 +225,18 @@ static enum status tell_last_wal(const struct repository *repository, struct err
     for (uint32_t i = 0; i < archive.run_count; i++) {
         last_ms = u64_max(last_ms, archive.runs[i].arrived_wall_ms);
     }
+    when_print(last_ms - last_ms % 1000, ' ', time);
+    if (status == STATUS_OK && doubts_time && job->recovery.target.wall_ms > last_ms + SKEW_MS) {
+        return ERR(
+            err, NOT_FOUND,
+            "the archive does not reach that time, because its last WAL arrived at %s. Give "
+            "--to latest, or an earlier time. If the repository's clock is wrong, add --force",
+            time);
+    }
+    if (!from_backup_keeps_stanza(job)) {
+        return STATUS_OK; /* recovery_plan() has judged an archive that cannot be listed. */
+    }
     if (status == STATUS_OK) {
-        when_print(last_ms - last_ms % 1000, ' ', time);
         (void)printf(
             "WAL last arrived in the stanza %s at %s. The new cluster takes this stanza over, so "
             "no node of the old one may run again.\n",
@@ -190,6 +249,8 @@ int from_backup_check(struct setup *job)
 {
     struct recovery *recovery = &job->recovery;
     const struct repository repository = {.backup = recovery->backup};
+    char above[DIRS_PATH_SIZE];
+    const char *trial;
     struct err err;
 
     recovery->programs = job->plan.bin_dir;
@@ -208,13 +269,24 @@ int from_backup_check(struct setup *job)
             "--data-dir: give a path that begins with /, and has fewer than %d bytes",
             DIRS_PATH_SIZE);
     }
-    if (from_backup_keeps_stanza(job) &&
-        (repository_check_directory(&repository, &err) != STATUS_OK ||
-         repository_check_options(&repository, &err) != STATUS_OK ||
-         tell_last_wal(&repository, &err) != STATUS_OK)) {
+    if ((from_backup_keeps_stanza(job) &&
+         (repository_check_directory(&repository, &err) != STATUS_OK ||
+          repository_check_options(&repository, &err) != STATUS_OK)) ||
+        check_last_wal(job, &repository, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return as_postgres(job, check_places);
+    find_existing(recovery->dir, above);
+    trial = DIRS_PATH("%s/" TRIAL_DIR, above);
+    if (file_exists(trial)) {
+        return ctl_error(
+            "another --check uses \"%s\". If that command was killed, run as postgres: d='%s'; "
+            "%s/pg_ctl stop -D \"$d\"; rm -rf \"$d\"/pg_tblspc/*/PG_* \"$d\"",
+            trial, trial, recovery->programs);
+    }
+    if (as_postgres(job, check_places) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return job->choice.checks ? try_recovery(job, trial) : CTL_OK;
 }
 
 int from_backup_take_stanza(struct setup *job)
@@ -274,30 +346,6 @@ static enum status change_catalog(const struct setup *job, struct err *err)
     return run_sql(&job->recovery, "postgres", sql.data, err);
 }
 
-/* The other databases are of use without a missing locale or extension, so those are no failure. */
-static enum status warn_of_missing(const struct recovery *recovery, struct err *err)
-{
-    static const char sql[] =
-        "SELECT format('Warning: the database %s has the extension %s, which this machine lacks. "
-        "Install it on each node.', to_json(current_database()), to_json(extname))"
-        " FROM pg_extension WHERE extname NOT IN (SELECT name FROM pg_available_extensions)";
-    struct query *query = NULL;
-    const enum status status = recovery_ask(
-        recovery, "postgres",
-        "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2", &query, err);
-
-    for (uint32_t row = 0; status == STATUS_OK && row < query_row_count(query); row++) {
-        if (run_sql(recovery, query_value(query, row, 0), sql, err) != STATUS_OK) {
-            (void)printf(
-                "Warning: a database does not open. If its locale is missing, add that on each "
-                "node: %s\n",
-                err->text);
-        }
-    }
-    query_close(query);
-    return status;
-}
-
 /* By this comment nothing expires for a week, and a later restore finds the old cluster's times. */
 static enum status note_left(const struct setup *job, struct err *err)
 {
@@ -342,23 +390,58 @@ static int fetch(void *argument)
 {
     struct setup *job = argument;
     struct recovery *recovery = &job->recovery;
+    bool lacks = false;
     struct err err;
 
     if (discard(job) != CTL_OK) {
         return CTL_FAILED;
     }
     if (recovery_run(recovery, &err) != STATUS_OK || change_catalog(job, &err) != STATUS_OK ||
-        warn_of_missing(recovery, &err) != STATUS_OK || recovery_end(recovery, &err) != STATUS_OK ||
+        heritage_check_databases(recovery, &lacks, &err) != STATUS_OK ||
+        recovery_end(recovery, &err) != STATUS_OK ||
         (from_backup_keeps_stanza(job) && note_left(job, &err) != STATUS_OK) ||
         heritage_take(job->ctl, &job->plan, job->choice.is_copy, &err) != STATUS_OK) {
-        return err.status == STATUS_NOT_FOUND || err.status == STATUS_FULL
+        const char *refusal = strstr(err.text, "FATAL:  ");
+
+        return refusal == NULL
                    ? ctl_fail(&err)
                    : ctl_error(
-                         "%s. This machine needs the locales and the preloaded libraries of the "
-                         "old ones, and --superuser if their superuser was not %s",
-                         err.text, recovery->user);
+                         "this machine needs the locales of the old ones, and --superuser if "
+                         "their superuser was not %s. PostgreSQL says: %s",
+                         recovery->user, refusal);
     }
-    return CTL_OK;
+    heritage_check_parameters(recovery, &lacks);
+    return lacks && recovery->is_trial
+               ? ctl_error("this machine lacks what the warnings above name; install that first")
+               : CTL_OK;
+}
+
+/* pgBackRest cannot fetch only the catalogues, and the WAL may change them. */
+static int try_recovery(struct setup *job, const char *dir)
+{
+    struct place_user user;
+    struct err err;
+    int status;
+
+    if (!text_copy(job->recovery.dir, sizeof job->recovery.dir, dir)) {
+        return ctl_error("--data-dir: give a shorter path");
+    }
+    (void)printf(
+        "The quick checks have passed. A trial recovery now checks the time, the extensions and "
+        "the locales.\nThe trial takes as long as the real recovery, and is then removed. Ctrl-C "
+        "ends it.\n");
+    if (place_find_user(&user, &err) != STATUS_OK ||
+        place_make_dirs(dir, &user, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)signal(SIGPIPE, SIG_IGN); /* The trial is removed even if nobody reads the output. */
+    job->plan.data_dir = job->recovery.dir;
+    job->recovery.is_trial = true;
+    status = as_postgres(job, fetch);
+    if (as_postgres(job, discard) != CTL_OK || rmdir(dir) != 0) {
+        return ctl_error("could not remove \"%s\"; remove it yourself", dir);
+    }
+    return status;
 }
 
 int from_backup_fetch(void *argument)

@@ -1,6 +1,8 @@
 """A cluster begins with nothing but backups, by the commands of docs/from-backup.md."""
 
+import os
 import shutil
+import signal
 import time
 
 import pytest
@@ -11,7 +13,7 @@ import net
 import repository as repositories
 import shipped
 from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for, wait_until_whole
-from host import POSTGRES_PROGRAMS
+from host import PATIENCE, POSTGRES_PROGRAMS
 from operation_driver import steps_of
 from test_tls import finish, succeed
 
@@ -52,6 +54,7 @@ def refuse(machine, line, reason, stdin=""):
     status, said = machine.run(*line.split(), stdin=stdin)
     assert status == 1 and reason in said, said
     assert not (machine.root / SETTINGS).exists()
+    return said
 
 
 class World:
@@ -85,6 +88,7 @@ class World:
         wait_for(lambda: time.time() > stop + 1, "time that the backup reaches")
         self.moment = sql(old, "SELECT now()").replace(" ", "T")
         self.write(old, 3)
+        self.after_last_commit = sql(old, "SELECT now()").replace(" ", "T")
         old.cut_power()
 
     def write(self, machine, row):
@@ -122,9 +126,10 @@ def test_bad_input_is_named_and_a_check_changes_nothing(world):
         (LOST.replace("--lost", ""), "either --lost"),
         (f"{LOST} --copy", "either --lost"),
         (LOST.replace("--lost", "--copy"), "a name of its own"),
-        (f"{LOST} --stanza other", 'no stanza "other"'),
+        (f"{LOST} --stanza other", 'no stanza "other". Give one of these as --stanza: ha\n'),
         (f"{LOST} --postgresql 12", "the backup is one of PostgreSQL"),
         (f"{LOST} --to 2001-01-01T00:00Z", "do not reach back"),
+        (f"{LOST} --to {world.after_last_commit}", "not reach that time. It has commits up to"),
         (f"{LOST} --timeline x", "give a number"),
         (f"{LOST} --timeline 9", "timeline 9"),
         (f"{LOST} --data-dir /etc", "has files already"),
@@ -146,6 +151,78 @@ def test_bad_input_is_named_and_a_check_changes_nothing(world):
     refuse(machine, f"{LOST} --check", f'a tablespace in "{SPACE}"')
     as_postgres(machine, "mkdir", SPACE)
     refuse(machine, f"{LOST} --check", "has room for 8 MB")
+    succeed(machine, f"mount -t tmpfs tmpfs {POSTGRES_PROGRAMS}")
+    refuse(machine, f"{LOST} --check", "install")
+
+
+def test_a_time_long_after_the_last_wal_is_refused_before_any_recovery(world):
+    machine = world.renew("s1")
+    times = {path: path.stat().st_mtime for path in world.repository.path.glob("archive/*/*/*/*")}
+    try:
+        for path, seconds in times.items():
+            os.utime(path, (seconds - 3600, seconds - 3600))
+        line = f"{COPY} --to {world.moment}"
+        assert "Restoring" not in refuse(machine, line, "because its last WAL arrived at 2")
+        succeed(machine, f"{line} --check --force")
+    finally:
+        for path, seconds in times.items():
+            os.utime(path, (seconds, seconds))
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP, signal.SIGTERM, signal.SIGKILL])
+def test_an_interrupted_check_leaves_nothing_or_the_next_run_names_it(world, number):
+    machine = world.renew("s1")
+    before = files(machine.root)
+    check = machine.popen("env", "--default-signal", *COPY.split(), "--check")
+    wait_for(lambda: any((machine.root / SPACE[1:]).iterdir()), "trial")
+    os.killpg(check.pid, number)
+    check.communicate(timeout=PATIENCE)
+    if number == signal.SIGKILL:
+        machine.cut_power()
+        machine.boot()
+        shipped.prepare_machine(machine)
+        said = refuse(machine, COPY, f'another --check uses "{HOME}/pgbaton-check"')
+        as_postgres(machine, "sh", "-c", said.split("run as postgres: ")[1].splitlines()[0])
+    assert files(machine.root) == before
+
+
+@pytest.mark.long
+def test_a_check_names_each_missing_locale_extension_and_library(world):
+    def equip(name, *locales):
+        machine = world.renew(name)
+        for each in locales:
+            shutil.copytree("/usr/lib/locale/C.utf8", machine.root / f"locales/{each}.utf8")
+        succeed(machine, f"mount --bind {machine.root}/locales /usr/lib/locale")
+        return machine
+
+    tool = f"pgbackrest --stanza=ha --repo1-path=/srv/backup/needs --pg1-path={HOME}/main"
+    as_postgres(equip("old", "en_US", "de_DE", "sv_SE"), "sh", "-ec", f"""
+        PATH={POSTGRES_PROGRAMS}:$PATH; cd
+        initdb -N -A trust --locale en_US.utf8 main
+        printf '%s\\n' archive_mode=on "archive_command='{tool} archive-push %p'" \
+            >>main/postgresql.conf
+        pg_ctl -D main -l log start
+        {tool} stanza-create
+        createdb -T template0 --locale de_DE.utf8 german
+        echo "shared_preload_libraries = rare" >>main/postgresql.conf
+        mv main/postgresql.conf main/postgresql.conf.backup
+        {tool} --start-fast backup
+        psql -c 'CREATE EXTENSION hstore; CREATE TABLE t (name text COLLATE "sv_SE")' \
+            -c "CREATE TABLESPACE late LOCATION '{SPACE}'" -c 'CREATE TABLE u () TABLESPACE late'
+        {tool} check; pg_ctl -D main stop""")
+    line = COPY.replace("/srv/backup", "/srv/backup/needs") + " --check"
+    assert "pg_hba" not in refuse(equip("s1", "de_DE"), line, '"en_US.utf8"')
+    machine = equip("s1", "en_US")
+    shared = as_postgres(machine, POSTGRES_PROGRAMS / "pg_config", "--sharedir")
+    succeed(machine, f"mount -t tmpfs tmpfs {shared}/extension")
+    before = files(machine.root)
+    said = refuse(machine, line, "install that first")
+    for words in ('"german" has the locale "de_DE.utf8"', 'the locale "sv_SE.utf8"',
+                  'the extension "hstore"', "a tablespace is newer than the backup"):
+        assert words in said, said
+    version = as_postgres(machine, POSTGRES_PROGRAMS / "pg_config", "--version")
+    assert '"rare"' in said or version < "PostgreSQL 15", said
+    assert "en_US" not in said and files(machine.root) == before
 
 
 def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
@@ -217,6 +294,7 @@ def test_an_encrypted_backup_of_one_server_with_another_superuser(world, has_fil
     line = COPY.replace("/srv/backup", "pgbackrest.conf")
     refuse(equip("s1", "wrong"), f"{line} --check", "and repo1-cipher-pass")
     machine = equip("s1", "right")
+    refuse(machine, f"{line} --check", "--superuser")
     refuse(machine, line, "--superuser")
     assert 'the extension "rare"' in succeed(machine, f"{line} --superuser boss")
     await_primary(machine)
