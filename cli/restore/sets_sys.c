@@ -10,9 +10,7 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 
-#define OTHER_WAY                                                                              \
-    "Without that, --into still works, and so does \"Begin again at a point in time\" in the " \
-    "page on backups"
+#define OTHER_WAY "Without that, --into still works, and so does `setup --from-backup`"
 
 void sets_name(const char *data, const char *end, char dir[DIRS_PATH_SIZE])
 {

@@ -50,6 +50,7 @@ struct recovery {
     struct conf_backup backup;
     struct recovery_target target;
     enum recovery_use use;
+    bool is_trial; /* RECOVERY_ALONE ends before a CREATE TABLESPACE, whose place may be in use. */
     const char *programs;
     const char *user; /* A superuser. */
     char dir[DIRS_PATH_SIZE];

@@ -95,13 +95,18 @@ enum status scan_tablespaces(struct recovery *recovery, struct err *err)
     if (fetch_find_tablespaces(recovery, &tablespaces, err) != STATUS_OK) {
         return err->status;
     }
-    if (recovery->live != NULL ? tablespaces.newer[0] == '\0' : recovery->use == RECOVERY_ALONE) {
+    if (recovery->live != NULL ? tablespaces.newer[0] == '\0'
+                               : recovery->use == RECOVERY_ALONE && !recovery->is_trial) {
         return STATUS_OK;
     }
     if (scan(recovery, recovery->plan.start_lsn, &search, err) != STATUS_OK) {
         return err->status;
     }
-    if (search.loses_commits) {
+    if (search.before_lsn != 0 && recovery->is_trial) {
+        (void)printf("Warning: a tablespace is newer than the backup, and the trial checks nothing "
+                     "after it. Each node needs its old path too, as an empty directory\n");
+        recovery->plan.least_lsn = 0;
+    } else if (search.loses_commits) {
         return ERR(
             err, REFUSED,
             "a tablespace%s%s is newer than the backup, and replay would write into its directory. "

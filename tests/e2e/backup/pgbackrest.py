@@ -1,4 +1,4 @@
-"""The recipes of docs/backup.md with a real pgBackRest; see `make e2e-backup`."""
+"""The recipes of docs/backup*.md with a real pgBackRest; see `make e2e-backup`."""
 
 import shutil
 
@@ -10,10 +10,23 @@ import repository as repositories
 from lab import BareLab
 from repository import Repository
 
+BOOTSTRAP = """
+bootstrap:
+  method: pgbackrest
+  pgbackrest:
+    command: pgbackrest --stanza=ha --repo1-path=/srv/backup --pg1-path=/var/lib/postgresql/15/ha
+      --type=time --target="2026-03-01 12:00:00+00" restore
+    no_params: true
+    keep_existing_recovery_conf: true
+"""
 
-def recipe(heading, kind, lab, node):
+
+def recipe(heading, kind, lab, node, page="backup-replicas"):
     """The block of code under this heading, with the paths of the node."""
-    text = manual.blocks(manual.section("backup", heading), kind)[0]
+    return with_paths(manual.blocks(manual.section(page, heading), kind)[0], lab, node)
+
+
+def with_paths(text, lab, node):
     for path, ours in {"/srv/backup": lab.dir / "backup", "/var/lib/postgresql/15/ha": node.data,
                        "--stanza=ha": "--stanza=demo"}.items():
         text = text.replace(path, str(ours))
@@ -48,7 +61,7 @@ def story(lab, name):
 def test_the_primary_archives_and_is_backed_up(lab):
     lab.sql(lab.primary(), "CREATE TABLE story AS SELECT 1 AS i")
     for name, node in lab.nodes.items():
-        _, _, *words = recipe("Set it up", "sh", lab, node).split()
+        _, _, *words = recipe("Set it up", "sh", lab, node, "backup").split()
         lab.ctl(*words, "--restart", on=name)
     lab.wait_until_healthy()
     lab.wait_for(lab.repository.backups, "the first backup")
@@ -133,13 +146,13 @@ def test_nodes_without_data_restore_the_backup(lab):
 
 
 def begin_again(lab, moment, *options):
-    """With the recipe; `options` are more of pgBackRest's."""
+    """By bootstrap.method; `options` are more of pgBackRest's."""
     for name, node in lab.nodes.items():
         lab.kill_node(name)
         shutil.rmtree(node.data)
         shutil.rmtree(node.raft)
         node.raft.mkdir()
-        settings = recipe("Begin again at a point in time", "yaml", lab, node)
+        settings = with_paths(BOOTSTRAP, lab, node)
         settings = settings.replace("2026-03-01 12:00:00+00", moment)
         settings = settings.replace(" restore\n", f" {' '.join(options)} restore\n")
         node.change_settings(yaml.safe_load(settings))

@@ -15,6 +15,7 @@ import net
 from empty_machine import SETTINGS, Machine, empty_machines, members, wait_for
 from lab import PATIENCE, POSTGRES_PROGRAMS, ROOT, merge
 from manual import here
+from pgbackrest import BOOTSTRAP
 
 NAMES = ("n1", "n2", "n3")
 AS_POSTGRES = "setpriv --reuid=postgres --regid=postgres --init-groups env HOME=/var/lib/postgresql"
@@ -199,7 +200,7 @@ def test_backups_are_turned_on_node_by_node(cluster):
         succeed(node, cluster.line("backup", "backup enable"))
     cluster.restart_for_new_settings()
     wait_for(cluster.backups, "first backup")
-    cluster.add_settings(*cluster.blocks("backup", "Make replicas from a backup", "yaml"))
+    cluster.add_settings(*cluster.blocks("backup-replicas", "Make replicas from a backup", "yaml"))
     cluster.ctl("reload ha")
 
 
@@ -327,7 +328,7 @@ def test_it_begins_again_at_a_point_in_time_with_a_raised_limit(cluster):
     for node in cluster.nodes:
         succeed(node, "pgbatonctl remove ha --force")
         shutil.rmtree(node.root / node.settings()["postgresql"]["data_dir"].lstrip("/"))
-    [settings] = cluster.blocks("backup", "Begin again at a point in time", "yaml")
+    settings = cluster.local(BOOTSTRAP)
     cluster.add_settings(settings.replace("2026-03-01 12:00:00+00", moment))
     section = {"stanza": "ha", "directory": str(cluster.folder / "backup")}
     cluster.add_settings(yaml.safe_dump({"bootstrap": {"dcs": {"auto_backup": section}}}))

@@ -187,7 +187,7 @@ def test_the_samples_are_what_setup_writes(cluster):
     vip, pgbouncer, _ = (yaml.safe_load(here(text)) for text in manual.blocks(clients, "yaml"))
     assert vip.items() <= first.settings().items()
     data_dir = first.settings()["postgresql"]["data_dir"]
-    assert f"--pg1-path={data_dir} " in manual.page("backup")
+    assert f"--pg1-path={data_dir} " in manual.page("backup-replicas")
 
     succeed(spare, f"pgbatonctl setup n4={spare.net.addresses['n4']} --pgbouncer")
     [ini] = manual.blocks(clients, "ini")
