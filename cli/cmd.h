@@ -47,6 +47,7 @@ ctl_command cmd_backup;
 ctl_command cmd_pgbackrest;
 
 /* Prints the findings of `check`, which `support` also collects. Returns its exit status. */
-int check_report(struct ctl *ctl, const char *name, enum rows_form form, bool is_short);
+int check_report(
+    struct ctl *ctl, const char *name, enum rows_form form, bool is_short, bool has_details);
 
 #endif

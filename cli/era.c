@@ -1,7 +1,6 @@
 #include "cli/era.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/name.h"
 #include "base/url.h"

@@ -1,7 +1,5 @@
 #include "cli/restarts.h"
 
-#include <string.h>
-
 #include "base/attr.h"
 #include "base/name.h"
 #include "cli/member.h"

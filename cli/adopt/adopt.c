@@ -109,9 +109,7 @@ static struct node *without_pause(struct tree *tree, const struct node *config)
 {
     struct node *copy = tree_copy(tree, config);
 
-    if (copy != NULL) {
-        (void)tree_remove(copy, "pause");
-    }
+    (void)tree_remove(copy, "pause");
     return copy;
 }
 

@@ -17,6 +17,7 @@
 #include "cli/adopt/trial_sys.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/meet/invite.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/plan/neighbours.h"
@@ -171,13 +172,12 @@ static enum status try_settings(struct adoption *job, struct err *err)
 static enum status put_earlier_aside(const struct ctl *ctl, const char *text, struct err *err)
 {
     const char *path = settle_path(ctl);
-    char aside[PLACE_PATH_SIZE];
+    const char *aside = DIRS_PATH("%s.before", path);
     char *found = NULL;
     enum status status =
         file_exists(path) ? file_read_alloc(path, CONF_FILE_BYTES, &found, NULL, err) : STATUS_OK;
 
     if (found != NULL && text_starts_with(found, ADOPT_HEAD) && !text_equal(found, text)) {
-        (void)snprintf(aside, sizeof aside, "%s.before", path);
         (void)printf("The settings of an earlier try are now in %s.\n", aside);
         status = file_rename(path, aside, err);
     }
@@ -190,15 +190,12 @@ static void keep_history(struct adoption *job)
 {
     struct ctl *ctl = job->ctl;
     struct node *history = NULL;
-    char path[PLACE_PATH_SIZE];
     struct err err;
 
-    (void)snprintf(
-        path, sizeof path, "%s/" HISTORY_FILE_NAME,
-        node_text(tree_get(job->made, "raft.data_dir")));
     if (ctl_get(ctl, "/history", &history, NULL, &err) != STATUS_OK ||
         tree_json_print(history, 0, &ctl->text, &err) != STATUS_OK ||
-        place_replace(path, ctl->text.data, &job->user, &err) != STATUS_OK) {
+        place_replace(ADOPT_STORE_DIR "/" HISTORY_FILE_NAME, ctl->text.data, &job->user, &err) !=
+            STATUS_OK) {
         (void)printf("Warning: Patroni's history does not come along: %s.\n", err.text);
     }
     text_init(&ctl->text, ctl->text.data, ctl->text.size);

@@ -11,24 +11,21 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/text.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/run_sys.h"
 
 #define PROC_BYTES ((size_t)4 << 20) /* The kernel allows no larger environment by default. */
-#define PATH_SIZE  (2 * PLACE_PATH_SIZE + 64)
 
 static char buffer[PROC_BYTES];
 
 /* Reads a file of the process into `buffer`, with two NULs after it. -1 if that fails. */
 static ssize_t read_proc(pid_t pid, const char *name)
 {
-    char path[PATH_SIZE];
     ssize_t count = 0;
     size_t length = 0;
-    int fd;
+    const int fd = open(DIRS_PATH("/proc/%ld/%s", (long)pid, name), O_RDONLY | O_CLOEXEC);
 
-    (void)snprintf(path, sizeof path, "/proc/%ld/%s", (long)pid, name);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd == -1) {
         return -1;
     }
@@ -49,21 +46,16 @@ static bool is_same_file(const char *one, const char *other)
            a.st_ino == b.st_ino;
 }
 
-static const char *base_name(const char *path)
-{
-    return strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
-}
-
 /* "python3 -u /usr/bin/patroni FILE" or "python3 -m patroni FILE": the words after the program. */
 static const char *after_program(const char *word)
 {
-    if (text_starts_with(base_name(word), "python") ||
-        text_starts_with(base_name(word), "platform-python")) {
+    if (text_starts_with(basename(word), "python") ||
+        text_starts_with(basename(word), "platform-python")) {
         do {
             word += strlen(word) + 1;
         } while (word[0] == '-');
     }
-    return text_equal(base_name(word), "patroni") || text_equal(base_name(word), "patroni.py")
+    return text_equal(basename(word), "patroni") || text_equal(basename(word), "patroni.py")
                ? word + strlen(word) + 1
                : NULL;
 }
@@ -80,18 +72,16 @@ static bool is_trusted(pid_t pid, const struct place_user *user)
 /* Fills in `dir` and `file`. False if it is no Patroni of this machine. */
 static bool look_at(pid_t pid, const struct place_user *user, struct patroni *patroni)
 {
-    char path[PATH_SIZE];
     const char *word;
     struct text file;
     ssize_t length;
 
-    (void)snprintf(path, sizeof path, "/proc/%ld/ns/net", (long)pid);
-    if (!is_same_file(path, "/proc/self/ns/net") || !is_trusted(pid, user) ||
-        read_proc(pid, "cmdline") <= 0 || (word = after_program(buffer)) == NULL) {
+    if (!is_same_file(DIRS_PATH("/proc/%ld/ns/net", (long)pid), "/proc/self/ns/net") ||
+        !is_trusted(pid, user) || read_proc(pid, "cmdline") <= 0 ||
+        (word = after_program(buffer)) == NULL) {
         return false;
     }
-    (void)snprintf(path, sizeof path, "/proc/%ld/cwd", (long)pid);
-    length = readlink(path, patroni->dir, sizeof patroni->dir - 1);
+    length = readlink(DIRS_PATH("/proc/%ld/cwd", (long)pid), patroni->dir, sizeof patroni->dir - 1);
     patroni->dir[length < 0 ? 0 : length] = '\0';
     text_init(&file, patroni->file, sizeof patroni->file);
     if (word[0] != '\0' && word[0] != '/') {
@@ -142,7 +132,7 @@ static void find_service(struct patroni *patroni)
     }
     for (char *rest = NULL, *line = strtok_r(buffer, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
-        const char *name = base_name(line);
+        const char *name = basename(line);
 
         if (text_ends_with(name, ".service") && (is_main || strstr(name, "patroni") != NULL)) {
             text_copy_cut(patroni->service, sizeof patroni->service, name);

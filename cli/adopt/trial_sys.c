@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 
 #include "base/file_sys.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/plan/settle.h"
 #include "cli/kit/run_sys.h"
 #include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "conf/environment_sys.h"
-#include "conf/hba.h"
 
 #define KNOCK_MS     2000
 #define SCRIPT_BYTES ((size_t)256 << 10)
@@ -154,10 +154,9 @@ static void try_server(
 static void try_logins(struct trying *run)
 {
     const struct adopt_trial *trial = run->trial;
-    const struct node *members = tree_child(trial->cluster, "members");
 
     try_own_server(run);
-    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
+    for (const struct node *at = member_first(trial->cluster, "members"); at != NULL;
          at = at->next) {
         const char *name = member_field(at, "name");
         const bool is_own = text_equal(name, trial->conf->name);
@@ -199,12 +198,11 @@ static bool says_sudo(const char *text)
 /* In the command, or in the script that it names. */
 static bool uses_sudo(const char *command)
 {
-    char path[PLACE_PATH_SIZE];
+    const char *path = DIRS_PATH("%.*s", (int)strcspn(command, " \t"), command);
     char *script = NULL;
     struct err no_script;
     bool uses;
 
-    (void)snprintf(path, sizeof path, "%.*s", (int)strcspn(command, " \t"), command);
     uses = says_sudo(command) ||
            (path[0] == '/' &&
             file_read_alloc(path, SCRIPT_BYTES, &script, NULL, &no_script) == STATUS_OK &&

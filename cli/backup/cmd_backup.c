@@ -3,7 +3,6 @@
 
 #include "base/name.h"
 #include "cli/backup/job.h"
-#include "cli/backup/promise_sys.h"
 #include "cli/cmd.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/member.h"
@@ -80,8 +79,7 @@ static int back_up(struct backup_job *job, bool is_full)
     backup_add_command(&text, backup, job->node.postgresql.data_dir);
     backup_add_login(&text, &job->login);
     text_add(&text, BACKUP_QUIET " --no-expire-auto");
-    if (promise_add_maker(job->ctl, &job->repository, job->node.file.conf.name, &text, &err) !=
-        STATUS_OK) {
+    if (promise_add_maker(job, &text, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     if (!is_full && is_full_broken(&job->repository)) {
@@ -150,8 +148,7 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     } else if (check_primary(&job) != CTL_OK) {
         status = CTL_FAILED;
     } else {
-        status = verifies ? promise_verify(ctl, &job.repository, job.node.postgresql.data_dir)
-                          : back_up(&job, is_full);
+        status = verifies ? promise_verify(&job) : back_up(&job, is_full);
     }
     query_close(job.answer);
     conf_unload(&job.node.file);

@@ -3,8 +3,6 @@
  * variables, because a command of pgBackRest ignores a variable that it has no use for, and an
  * option that the DBA gives wins.
  */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/name.h"

@@ -10,7 +10,6 @@
 #include "base/name.h"
 #include "cli/act/restart.h"
 #include "cli/backup/job.h"
-#include "cli/backup/promise_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/operation_sys.h"
@@ -111,23 +110,20 @@ static enum status check_stanza(const struct backup_job *job, bool *is_new, stru
     }
     return *is_new || is_same_place(&job->node.dynamic.backup, backup)
                ? STATUS_OK
-               : promise_check_owner(job->ctl, &job->repository, err);
+               : promise_check_owner(job, err);
 }
 
 /* Adds the members with a PostgreSQL whose marks this node does not find. */
 static enum status find_unmarked(const struct backup_job *job, struct text *out, struct err *err)
 {
     struct node *cluster = NULL;
-    const struct node *members;
     char *marks = NULL;
 
     if (ctl_get(job->ctl, "/cluster", &cluster, NULL, err) != STATUS_OK ||
         marks_read(&job->repository, &marks, err) != STATUS_OK) {
         return err->status;
     }
-    members = tree_child(cluster, "members");
-    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
         const char *name = member_field(at, "name");
 
         if (!member_is_witness(at) && !marks_has(marks, name)) {
@@ -171,13 +167,12 @@ static void await_pending(struct ctl *ctl)
     while (waits && await_more(&await)) {
         struct node *cluster = NULL;
         struct err err;
-        const struct node *members = ctl_get(ctl, "/cluster", &cluster, NULL, &err) == STATUS_OK
-                                         ? tree_child(cluster, "members")
-                                         : NULL;
 
-        waits = false; /* `restart` says why no node answers. */
-        for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
-             at = at->next) {
+        if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+            return; /* `restart` says why no node answers. */
+        }
+        waits = false;
+        for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
             waits = waits || !(member_is_witness(at) || member_flag(at, "pending_restart"));
         }
     }

@@ -47,4 +47,19 @@ bool backup_is_told(const struct backup_job *job, enum column column);
 /* `backup enable`. Each argument may be NULL. Returns an exit status. */
 int backup_enable(struct backup_job *job, const char *directory, const char *stanza);
 
+/* --- The owner of the stanza, its files, and the windows of restores --- */
+
+/* REFUSED if the annotations of the backups name only other clusters. */
+MUST_CHECK enum status promise_check_owner(const struct backup_job *job, struct err *err);
+
+/* Adds the options by which a new backup names this cluster and node, if pgBackRest has them. */
+MUST_CHECK enum status promise_add_maker(
+    const struct backup_job *job, struct text *out, struct err *err);
+
+/* Prints the windows that the primary has found. Returns an exit status. */
+int promise_show(struct ctl *ctl);
+
+/* `backup verify`, as the owner of the primary's data directory. Returns an exit status. */
+int promise_verify(const struct backup_job *job);
+
 #endif

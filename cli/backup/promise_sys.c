@@ -1,4 +1,4 @@
-#include "cli/backup/promise_sys.h"
+#include "cli/backup/job.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 #include "base/number.h"
 #include "base/when.h"
 #include "cli/kit/await.h"
-#include "cli/kit/repository/archive_sys.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "cli/output/outlook.h"
@@ -35,23 +35,21 @@ static enum status read_cluster(struct ctl *ctl, uint32_t *cluster, struct err *
 static enum status can_annotate(const struct repository *repository, bool *can, struct err *err)
 {
     char *version = NULL;
-    const enum status status =
-        repository_capture(repository, BACKUP_PROGRAM " version", RUN_SHORT_MS, &version, err);
+    const enum status status = repository_run(repository, BACKUP_PROGRAM " version", &version, err);
 
     *can = status == STATUS_OK && backups_read_program(version).annotates;
     free(version);
     return status;
 }
 
-enum status promise_check_owner(
-    struct ctl *ctl, const struct repository *repository, struct err *err)
+enum status promise_check_owner(const struct backup_job *job, struct err *err)
 {
     struct backups found;
     uint32_t cluster = 0;
     bool is_others;
 
-    if (read_cluster(ctl, &cluster, err) != STATUS_OK ||
-        repository_read(repository, &found, err) != STATUS_OK) {
+    if (read_cluster(job->ctl, &cluster, err) != STATUS_OK ||
+        repository_read(&job->repository, &found, err) != STATUS_OK) {
         return err->status;
     }
     is_others = backups_belong_to_other(&found, cluster);
@@ -62,23 +60,21 @@ enum status promise_check_owner(
                      "stanza %s; give this one its own with `" CTL_NAME
                      " backup enable --stanza NAME`. If that cluster is lost, the first backup of "
                      "this one takes the stanza over",
-                     repository->backup.stanza)
+                     job->repository.backup.stanza)
                : STATUS_OK;
 }
 
-enum status promise_add_maker(
-    struct ctl *ctl, const struct repository *repository, const char *node, struct text *out,
-    struct err *err)
+enum status promise_add_maker(const struct backup_job *job, struct text *out, struct err *err)
 {
     uint32_t cluster = 0;
     bool can = false;
 
-    if (read_cluster(ctl, &cluster, err) != STATUS_OK ||
-        can_annotate(repository, &can, err) != STATUS_OK) {
+    if (read_cluster(job->ctl, &cluster, err) != STATUS_OK ||
+        can_annotate(&job->repository, &can, err) != STATUS_OK) {
         return err->status;
     }
     if (can) {
-        backups_add_maker(out, cluster, node);
+        backups_add_maker(out, cluster, job->node.file.conf.name);
     }
     return STATUS_OK;
 }
@@ -137,15 +133,14 @@ static enum status read_all(
 
 /* The daemon stores the result, because it knows when pgBackRest's lock is free. */
 static enum status hand_over(
-    uint32_t place, const char *data_dir, const struct backups_note *note, struct err *err)
+    const struct backup_job *job, const struct backups_note *note, struct err *err)
 {
-    char path[2048];
+    const char *path = DIRS_PATH("%s/" BACKUPS_VERIFIED_FILE, job->node.postgresql.data_dir);
     char value[sizeof note->words + 32];
 
-    text_print(path, sizeof path, "%s/" BACKUPS_VERIFIED_FILE, data_dir);
     text_print(
-        value, sizeof value, "%08x %llu%s", (unsigned)place, (unsigned long long)note->wall_ms,
-        note->words);
+        value, sizeof value, "%08x %llu%s", (unsigned)backups_place(&job->repository.backup),
+        (unsigned long long)note->wall_ms, note->words);
     return file_replace(path, value, strlen(value), 0600, err);
 }
 
@@ -191,26 +186,24 @@ static int conclude(struct ctl *ctl, const struct backups_note *note)
     return CTL_OK;
 }
 
-int promise_verify(struct ctl *ctl, const struct repository *repository, const char *data_dir)
+int promise_verify(const struct backup_job *job)
 {
     struct backups found;
     struct err err;
     enum status status;
     bool can = false;
 
-    if (can_annotate(repository, &can, &err) != STATUS_OK ||
-        promise_check_owner(ctl, repository, &err) != STATUS_OK ||
-        repository_read(repository, &found, &err) != STATUS_OK) {
+    if (can_annotate(&job->repository, &can, &err) != STATUS_OK ||
+        promise_check_owner(job, &err) != STATUS_OK ||
+        repository_read(&job->repository, &found, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     status =
-        can ? read_all(repository, &found, &err)
+        can ? read_all(&job->repository, &found, &err)
             : ERR(&err, REFUSED, "this pgBackRest cannot verify; install version 2.41 or later");
     backups_free(&found);
-    if (status != STATUS_OK ||
-        hand_over(backups_place(&repository->backup), data_dir, &found.verified, &err) !=
-            STATUS_OK) {
+    if (status != STATUS_OK || hand_over(job, &found.verified, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return conclude(ctl, &found.verified);
+    return conclude(job->ctl, &found.verified);
 }

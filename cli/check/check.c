@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/assert.h"
 #include "cli/member.h"
 #include "cli/output/colour.h"
 #include "cli/told.h"

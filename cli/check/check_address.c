@@ -1,4 +1,4 @@
-#include "cli/check/check_address.h"
+#include "cli/check/check_cluster.h"
 
 #include "cli/member.h"
 

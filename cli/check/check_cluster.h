@@ -35,4 +35,27 @@ void check_own_name(
  */
 void check_proxy_file(struct check *check, const struct node *cluster, const char *text);
 
+/* Adds the forecast of GET /cluster. False if it has none: the node has an older version, or no
+ * node is primary. */
+MUST_CHECK bool check_forecast(struct check *check, const struct node *cluster);
+
+/* Adds a line for each loss that nobody has acknowledged. */
+void check_losses(struct check *check, const struct node *cluster);
+
+/* Says whether the cluster outlasts the loss of each site, and names the members without a site.
+ * Adds nothing if no member has a site, or if all have the same. */
+void check_sites(struct check *check, const struct node *cluster);
+
+/* Says what the clients of the floating address meet in a failover. These are only notes: clients
+ * are served, and a script may rely on the exit status. */
+void check_address(
+    struct check *check, const struct node *cluster, const struct check_member members[],
+    uint32_t count);
+
+/* Names each member whose guard cannot freeze PostgreSQL, so that it could not sit out a short loss
+ * of its majority. Adds nothing if `config`, the answer to GET /config, turns suspension off. */
+void check_suspension(
+    struct check *check, const struct node *config, const struct check_member members[],
+    uint32_t count);
+
 #endif

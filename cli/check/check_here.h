@@ -108,7 +108,6 @@ struct here_login {
     const char *from; /* Our own address, as that node sees it. */
     bool replicates;  /* Else it is the user of pg_rewind. */
     bool has_lines;   /* The settings file has a pg_hba, which wins over that of the cluster. */
-    bool is_patient;  /* It gets twice HERE_LOGIN_MS, to tell a slow server from a silent one. */
     uint64_t took_ms;
     enum sql_failure failure;
     char why[HERE_TEXT_SIZE];

@@ -1,4 +1,4 @@
-#include "cli/check/check_outlook.h"
+#include "cli/check/check_cluster.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "cli/check/check_sites.h"
+#include "cli/check/check_cluster.h"
 
 #include <inttypes.h>
 #include <string.h>

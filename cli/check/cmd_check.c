@@ -9,7 +9,6 @@
 #include "base/file_sys.h"
 #include "cli/check/check_cluster.h"
 #include "cli/check/check_machine.h"
-#include "cli/check/check_suspension.h"
 #include "cli/check/here_postgres_sys.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
@@ -282,7 +281,6 @@ static bool try_login(
         .from = postgresql->connect_address.host,
         .replicates = replicates,
         .has_lines = hba_lines(postgresql) != NULL,
-        .is_patient = true,
     };
 
     /* Without a password the settings leave it to other means, which are not ours. */
@@ -291,17 +289,6 @@ static bool try_login(
         check_login(check, &login);
     }
     return login.took_ms < HERE_LOGIN_MS;
-}
-
-static void check_own_programs(struct check *check, const struct conf *conf, uint64_t running)
-{
-    struct here *here = calloc(1, sizeof *here);
-
-    ASSERT(here != NULL);
-    here->data_major = (uint32_t)(running / 10000);
-    here_look_at_programs(&conf->postgresql, here);
-    check_installed(check, here->version, running, conf->scope);
-    free(here);
 }
 
 /*
@@ -343,7 +330,11 @@ static void ask_server(
         return;
     }
     if (text_equal(member->name, conf->name)) {
-        check_own_programs(check, conf, member_number(postgresql, "server_version"));
+        struct this_node_programs programs;
+
+        this_node_look_at_programs(&conf->postgresql, server.major, &programs);
+        check_installed(
+            check, programs.version, member_number(postgresql, "server_version"), conf->scope);
     } else if (try_login(check, conf, &server, member->name, true)) {
         (void)try_login(check, conf, &server, member->name, false);
     }
@@ -504,7 +495,7 @@ static int print(struct look *look, enum rows_form form, bool is_short)
     return show_rows(look->ctl, look->check.rows, &layout, form);
 }
 
-static int report(
+int check_report(
     struct ctl *ctl, const char *name, enum rows_form form, bool is_short, bool has_details)
 {
     struct look *look = calloc(1, sizeof *look);
@@ -526,11 +517,6 @@ static int report(
     return status;
 }
 
-int check_report(struct ctl *ctl, const char *name, enum rows_form form, bool is_short)
-{
-    return report(ctl, name, form, is_short, false);
-}
-
 int cmd_check(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "check [OPTION]... [CLUSTER]";
@@ -549,5 +535,5 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
     if (!call.ok || call.count > 1 || !show_form(format, &form)) {
         return ctl_call_usage(&call, usage);
     }
-    return report(ctl, call.words[0], form, is_short, has_details);
+    return check_report(ctl, call.words[0], form, is_short, has_details);
 }

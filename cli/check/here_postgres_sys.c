@@ -58,8 +58,8 @@ void here_try_login(
     const uint64_t start_ms = clock_boot_ms();
 
     there.replicates = login->replicates;
-    login->failure =
-        server_try_login(&there, login->is_patient ? 2 * HERE_LOGIN_MS : HERE_LOGIN_MS, &err);
+    /* Twice the daemon's limit tells a slow server from a silent one. */
+    login->failure = server_try_login(&there, 2 * HERE_LOGIN_MS, &err);
     login->took_ms = clock_boot_ms() - start_ms;
     text_copy_cut(login->why, sizeof login->why, err.text);
 }

@@ -8,8 +8,7 @@
 static const struct node *find_for_dsn(
     const struct node *cluster, const char *role, const char *name)
 {
-    const struct node *members = tree_child(cluster, "members");
-    const struct node *member = members == NULL ? NULL : members->first;
+    const struct node *member = member_first(cluster, "members");
 
     if (name != NULL) {
         return member_find(cluster, name);

@@ -3,7 +3,6 @@
 #include "cli/cmd.h"
 #include "cli/each.h"
 #include "cli/member.h"
-#include "cli/output/show.h"
 
 static int flush_restart(
     struct ctl *ctl, const struct node *cluster, char *const names[], int count, const char *role,

@@ -47,16 +47,6 @@ static int reload_member(struct ctl *ctl, const struct node *member)
     return status;
 }
 
-static int reload_selected(struct ctl *ctl, const struct selection *selection)
-{
-    int status = CTL_OK;
-
-    for (uint32_t i = 0; i < selection->count; i++) {
-        status = reload_member(ctl, selection->members[i]) == CTL_OK ? status : CTL_FAILED;
-    }
-    return status;
-}
-
 int cmd_reload(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "reload [OPTION]... [CLUSTER] [MEMBER...]";
@@ -81,5 +71,11 @@ int cmd_reload(struct ctl *ctl, int argc, char **argv)
         status = select_members(cluster, arguments.words, arguments.count, role, &selection);
     }
     status = status != CTL_OK ? status : select_confirm("reload", &selection, force);
-    return status != CTL_OK ? status : reload_selected(ctl, &selection);
+    if (status != CTL_OK) {
+        return status;
+    }
+    for (uint32_t i = 0; i < selection.count; i++) {
+        status = reload_member(ctl, selection.members[i]) == CTL_OK ? status : CTL_FAILED;
+    }
+    return status;
 }

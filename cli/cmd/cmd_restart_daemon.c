@@ -15,7 +15,6 @@
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/run_sys.h"
-#include "cli/prompt_sys.h"
 
 #define OUTPUT_SIZE 4096
 #define PATIENCE_MS 30000

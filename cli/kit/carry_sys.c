@@ -23,15 +23,6 @@ static bool is_configuration(const char *name)
     return strstr(name, ".conf") != NULL;
 }
 
-static FTS *open_tree(const char *path, int options)
-{
-    char root[PATH_MAX];
-    char *const roots[] = {root, NULL};
-
-    text_copy_cut(root, sizeof root, path);
-    return fts_open(roots, options | FTS_PHYSICAL | FTS_NOCHDIR, NULL);
-}
-
 static enum status fail(struct err *err, const char *path)
 {
     return ERR(err, IO, "could not copy \"%s\": %s", path, strerror(errno));
@@ -141,10 +132,14 @@ static enum status copy_entry(
 
 static enum status copy_tree(const struct carry *carry, const char *path, struct err *err)
 {
-    struct stat top;
-    FTS *tree = stat(carry->from, &top) == 0 ? open_tree(path, 0) : NULL;
+    char root[PATH_MAX];
+    char *const roots[] = {root, NULL};
     enum status status = STATUS_OK;
+    struct stat top;
+    FTS *tree;
 
+    text_copy_cut(root, sizeof root, path);
+    tree = stat(carry->from, &top) == 0 ? fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL) : NULL;
     if (tree == NULL) {
         return fail(err, path);
     }

@@ -96,10 +96,7 @@ enum status cluster_edit(struct ctl *ctl, cluster_editor *edit, void *context, s
 static const struct node *find_older(
     const struct node *state, const char *least, bool with_witnesses, bool with_silent)
 {
-    const struct node *members = tree_child(state, "members");
-
-    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = member_first(state, "members"); at != NULL; at = at->next) {
         const char *version = member_field(at, "version");
 
         if ((with_witnesses || !member_flag(at, "witness")) &&
@@ -147,15 +144,13 @@ enum status cluster_set_pause(struct ctl *ctl, bool pause, struct err *err)
 enum status cluster_await_pause(
     struct ctl *ctl, const struct node *cluster, bool pause, struct err *err)
 {
-    const struct node *members = tree_child(cluster, "members");
     struct await await = await_begin(ctl, PAUSE_MS, POLL_MS);
     char names[1024];
     struct text behind;
 
     do {
         text_init(&behind, names, sizeof names);
-        for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
-             at = at->next) {
+        for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
             const char *comma = behind.length == 0 ? "" : ", ";
             struct node *status = NULL;
 

@@ -49,18 +49,16 @@ enum status this_node_load(const char *path, struct this_node *node, struct err 
 const struct node *this_node_stored_config(const struct this_node *node, struct tree *tree)
 {
     const char *data_dir = node->postgresql.data_dir;
-    char path[THIS_NODE_PATH_SIZE + 32];
     struct node *config = NULL;
     char *text = NULL;
     size_t length = 0;
     struct err none;
-    bool has_copy = data_dir != NULL;
+    const bool has_copy = data_dir != NULL &&
+                          file_read_alloc(
+                              DIRS_PATH("%s/patroni.dynamic.json", data_dir), CONF_FILE_BYTES,
+                              &text, &length, &none) == STATUS_OK &&
+                          tree_json_parse(tree, text, length, &config, &none) == STATUS_OK;
 
-    if (has_copy) {
-        text_print(path, sizeof path, "%s/patroni.dynamic.json", data_dir);
-        has_copy = file_read_alloc(path, CONF_FILE_BYTES, &text, &length, &none) == STATUS_OK &&
-                   tree_json_parse(tree, text, length, &config, &none) == STATUS_OK;
-    }
     free(text);
     return has_copy ? config : tree_get(node->file.root, "bootstrap.dcs");
 }
@@ -232,11 +230,10 @@ uint32_t this_node_try_parameters(
     }
     (void)snprintf(dir, sizeof dir, "%s/%s", above, TRIAL_DIR);
     if (mkdir(dir, 0700) == 0 &&
-        file_replace(DIRS_PATH("%s/postgresql.auto.conf", dir), "", 0, 0600, &err) == STATUS_OK) {
-        if (file_replace(DIRS_PATH("%s/postgresql.conf", dir), settings, text.length, 0600, &err) ==
+        file_replace(DIRS_PATH("%s/postgresql.auto.conf", dir), "", 0, 0600, &err) == STATUS_OK &&
+        file_replace(DIRS_PATH("%s/postgresql.conf", dir), settings, text.length, 0600, &err) ==
             STATUS_OK) {
-            count = ask_postgres(postgres, dir, complaints);
-        }
+        count = ask_postgres(postgres, dir, complaints);
     }
     (void)!file_remove_tree(above, &err);
     return count;

@@ -20,6 +20,7 @@
 #include "base/ip_sys.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/run_sys.h"
 
 #define USER          "postgres"
@@ -317,25 +318,24 @@ enum status place_check_private(const char *path, struct err *err)
                      path);
 }
 
-/* A file without a name that others know: nobody reads it before it is complete. */
-static enum status write_hidden(
-    const char *path, const char *text, const struct place_user *user, struct err *err)
+enum status place_create(
+    const char *path, const char *text, uid_t uid, gid_t gid, mode_t mode, struct err *err)
 {
-    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    const size_t size = strlen(text);
-    bool is_written;
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    enum status status = STATUS_OK;
 
-    if (fd == -1) {
-        return ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
+    if (fd == -1 || (geteuid() == 0 && fchown(fd, uid, gid) != 0) || fchmod(fd, mode) != 0 ||
+        dprintf(fd, "%s", text) < 0 || fsync(fd) != 0) {
+        status = ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
     }
-    is_written = fchown(fd, user->uid, user->gid) == 0 && write(fd, text, size) == (ssize_t)size &&
-                 fsync(fd) == 0;
-    if (!is_written) {
-        (void)ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
+    if (fd != -1) {
+        (void)close(fd);
     }
-    (void)close(fd);
-    return is_written ? STATUS_OK : STATUS_IO;
+    return status;
 }
+
+/* Others do not know this name, so nobody reads the file before it is complete. */
+#define HIDDEN(path) DIRS_PATH("%s.new-%ld", (path), (long)getpid())
 
 /* Something has the name already. */
 static enum status compare(const char *path, const char *text, struct err *err)
@@ -358,13 +358,9 @@ enum status place_file(
     const char *path, const char *text, const struct place_user *user, place_check *check,
     struct err *err)
 {
-    char hidden[PLACE_PATH_SIZE];
-    enum status status;
+    const char *hidden = HIDDEN(path);
+    enum status status = place_create(hidden, text, user->uid, user->gid, 0600, err);
 
-    if (snprintf(hidden, sizeof hidden, "%s.new-%ld", path, (long)getpid()) >= (int)sizeof hidden) {
-        return ERR(err, INVALID, "path too long: \"%s\"", path);
-    }
-    status = write_hidden(hidden, text, user, err);
     if (status == STATUS_OK && check != NULL) {
         status = check(hidden, err);
     }
@@ -381,13 +377,9 @@ enum status place_file(
 enum status place_replace(
     const char *path, const char *text, const struct place_user *user, struct err *err)
 {
-    char hidden[PLACE_PATH_SIZE];
-    enum status status;
+    const char *hidden = HIDDEN(path);
+    enum status status = place_create(hidden, text, user->uid, user->gid, 0600, err);
 
-    if (snprintf(hidden, sizeof hidden, "%s.new-%ld", path, (long)getpid()) >= (int)sizeof hidden) {
-        return ERR(err, INVALID, "path too long: \"%s\"", path);
-    }
-    status = write_hidden(hidden, text, user, err);
     if (status == STATUS_OK) {
         status = file_rename(hidden, path, err);
     }

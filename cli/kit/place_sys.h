@@ -71,6 +71,10 @@ MUST_CHECK enum status place_make_dirs(
 /* Fails unless the settings are a regular file that can keep the key of an authority secret. */
 MUST_CHECK enum status place_check_private(const char *path, struct err *err);
 
+/* Writes and syncs a file that does not exist yet. Only root gives it to that user and group. */
+MUST_CHECK enum status place_create(
+    const char *path, const char *text, uid_t uid, gid_t gid, mode_t mode, struct err *err);
+
 /*
  * Writes a new file that only the user can read. A file with these bytes may be there already. If
  * it has others, it stays as it is, and the status is REFUSED. `check` looks at the file before it

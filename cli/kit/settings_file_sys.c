@@ -4,13 +4,13 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file_sys.h"
 #include "cli/kit/node_sys.h"
+#include "cli/kit/place_sys.h"
 #include "cli/kit/rewrite.h"
 #include "conf/tree_yaml.h"
 
@@ -90,25 +90,6 @@ enum status settings_file_read(
                : tree_yaml_parse(tree, file->text, (size_t)length, path, &file->root, err);
 }
 
-/* Only root can give a file away. */
-static enum status write_like(
-    const char *path, const struct text *text, const struct stat *like, struct err *err)
-{
-    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    enum status status = STATUS_OK;
-
-    errno = fd == -1 ? errno : ENOSPC; /* A short write sets none. */
-    if (fd == -1 || (geteuid() == 0 && fchown(fd, like->st_uid, like->st_gid) != 0) ||
-        fchmod(fd, like->st_mode & 0777) != 0 ||
-        write(fd, text->data, text->length) != (ssize_t)text->length || fsync(fd) != 0) {
-        status = ERR(err, IO, "could not write \"%s\": %s", path, strerror(errno));
-    }
-    if (fd != -1) {
-        (void)close(fd);
-    }
-    return status;
-}
-
 static enum status change(
     const char *path, const struct settings_file *file, bool replaces, struct err *err)
 {
@@ -131,7 +112,7 @@ static enum status change(
         return err->status;
     }
     (void)close(fd);
-    status = write_like(beside, &text, &info, err);
+    status = place_create(beside, text.data, info.st_uid, info.st_gid, info.st_mode & 0777, err);
     if (status == STATUS_OK && !is_valid(beside, check, err)) {
         err_add_context(err, "the settings cannot take this change, and stay as they are");
         status = err->status;

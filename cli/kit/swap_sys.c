@@ -91,9 +91,8 @@ enum status swap_empty(const char *store_dir, struct err *err)
 
 enum status swap_put_history(const char *store_dir, const char *json, struct err *err)
 {
-    char path[PATH_SIZE];
+    const char *path = DIRS_PATH("%s/" HISTORY_FILE_NAME, store_dir);
 
-    (void)snprintf(path, sizeof path, "%s/%s", store_dir, store_files[HISTORY_FILE]);
     if (json == NULL && file_exists(path)) {
         return STATUS_OK;
     }

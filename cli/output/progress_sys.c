@@ -47,30 +47,21 @@ static void draw(struct progress *progress, char *line)
     progress->is_drawn = true;
 }
 
-void progress_show(
-    struct progress *progress, const char *label, uint64_t done_bytes, uint64_t total_bytes)
-{
-    char line[LINE_SIZE];
-    struct text text;
-
-    bar_note(&progress->bar, clock_boot_ms(), done_bytes, total_bytes);
-    text_init(&text, line, sizeof line);
-    text_addf(&text, "%s ", label);
-    bar_print(&progress->bar, &text);
-    draw(progress, line);
-}
-
 void progress_show_line(struct progress *progress, const char *label, const char *line)
 {
     uint64_t done_bytes;
     uint64_t total_bytes;
     char shown[LINE_SIZE];
+    struct text text;
 
+    text_init(&text, shown, sizeof shown);
     if (bar_parse(line, &done_bytes, &total_bytes)) {
-        progress_show(progress, label, done_bytes, total_bytes);
-        return;
+        bar_note(&progress->bar, clock_boot_ms(), done_bytes, total_bytes);
+        text_addf(&text, "%s ", label);
+        bar_print(&progress->bar, &text);
+    } else {
+        (void)snprintf(shown, sizeof shown, "%s%s%s", label, line[0] == '\0' ? "" : ": ", line);
     }
-    (void)snprintf(shown, sizeof shown, "%s%s%s", label, line[0] == '\0' ? "" : ": ", line);
     draw(progress, shown);
 }
 

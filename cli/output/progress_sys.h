@@ -21,10 +21,6 @@ struct progress {
 /* True if standard error is a terminal, so that somebody sees the line. */
 bool progress_is_seen(void);
 
-/* Shows "label [#####-----]  50%  2.0 of 4.0 GB, 40 s left". */
-void progress_show(
-    struct progress *progress, const char *label, uint64_t done_bytes, uint64_t total_bytes);
-
 /* Shows the field "progress" of a member, or another line of a program. A line with sizes, as
  * pg_basebackup and pg_rewind write it, becomes a bar. Any other line is shown as it is. */
 void progress_show_line(struct progress *progress, const char *label, const char *line);

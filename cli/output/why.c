@@ -97,27 +97,18 @@ static uint32_t add_rows(
     const struct node *first, const struct node *end, event_filter *passes, uint32_t most,
     const char *indent, struct text *out)
 {
+    const struct node *oldest = NULL;
     uint32_t count = 0;
 
     for (const struct node *one = first; one != NULL && one != end; one = one->next) {
-        count += passes(one) ? 1 : 0;
+        oldest = passes(one) && ++count <= most ? one : oldest;
     }
-    for (uint32_t left = count < most ? count : most; left > 0; left--) {
-        uint32_t seen = 0;
-
-        for (const struct node *one = first; one != NULL && seen < left; one = one->next) {
-            if (passes(one) && ++seen == left) {
-                add_row(one, indent, out);
-            }
+    for (; oldest != NULL && oldest != first->previous; oldest = oldest->previous) {
+        if (passes(oldest)) {
+            add_row(oldest, indent, out);
         }
     }
     return count;
-}
-
-static bool is_any(const struct node *event)
-{
-    (void)event;
-    return true;
 }
 
 /* The story has told the others already. The crash of a replica has no epoch. */
@@ -173,7 +164,9 @@ void why_add_story(const struct node *events, const struct node *event, struct t
 
 void why_add_all(const struct node *events, struct text *out)
 {
-    (void)add_rows(events->first, NULL, is_any, UINT32_MAX, "", out);
+    for (const struct node *one = events->last; one != NULL; one = one->previous) {
+        add_row(one, "", out);
+    }
 }
 
 static bool is_interruption(const struct node *event)

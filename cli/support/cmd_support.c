@@ -4,7 +4,6 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
@@ -79,10 +78,9 @@ static void read_settings(struct support *support)
 {
     struct tree *tree = &support->ctl->tree;
     struct support_place *place = &support->place;
-    struct problems *problems = calloc(1, sizeof *problems);
+    struct problems problems;
     const struct node *root;
 
-    ASSERT(problems != NULL);
     *place =
         (struct support_place){.ctl = support->ctl, .settings_path = support->ctl->settings.path};
     if (conf_gather(
@@ -90,10 +88,9 @@ static void read_settings(struct support *support)
             &support->why_no_settings) != STATUS_OK) {
         support->settings = NULL;
     } else {
-        problems_init(problems); /* `check` tells them. */
-        secret_read_files(tree, support->settings, CONF_CHECK_CTL, problems);
+        problems_init(&problems); /* `check` tells them. */
+        secret_read_files(tree, support->settings, CONF_CHECK_CTL, &problems);
     }
-    free(problems);
     root = support->settings;
     place->data_dir = node_text(tree_get(root, "postgresql.data_dir"));
     place->store_dir = node_text(tree_get(root, "raft.data_dir"));
@@ -101,14 +98,13 @@ static void read_settings(struct support *support)
     place->username = node_text(tree_get(root, "postgresql.authentication.superuser.username"));
     place->password = node_text(tree_get(root, "postgresql.authentication.superuser.password"));
     place->database = node_text(tree_get(root, "postgresql.database"));
-    place->database = place->database != NULL ? place->database : "postgres";
     secrets_add(&support->secrets, getenv("PGPASSWORD"));
 }
 
 /* Its exit status says nothing that its output does not. */
 static void print_check(const struct support_place *place)
 {
-    (void)check_report(place->ctl, NULL, ROWS_PRETTY, false);
+    (void)check_report(place->ctl, NULL, ROWS_PRETTY, false, false);
 }
 
 static void print_list(const struct support_place *place)

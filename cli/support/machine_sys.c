@@ -13,6 +13,7 @@
 #include "api/events_file_json.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/kit/server_sys.h"
 
@@ -29,20 +30,6 @@ static void become_owner(const struct support_place *place, const char *dir)
         run_become_owner(place->settings_path);
     }
     run_become_owner(dir);
-}
-
-/* False, and a line says why, if there is no such file of a size that can be read. */
-static bool read_small(const char *dir, const char *name, char *text, size_t size)
-{
-    char path[PATH_MAX];
-    struct err err;
-
-    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
-    if (file_read(path, text, size, NULL, &err) != STATUS_OK) {
-        (void)printf("Not collected: %s\n", err.text);
-        return false;
-    }
-    return true;
 }
 
 void support_print_events(const struct support_place *place)
@@ -127,15 +114,12 @@ void support_print_sessions(const struct support_place *place)
 static void print_end(const char *dir, const char *name)
 {
     static char end[LOG_BYTES];
-    char path[PATH_MAX];
+    const char *path = name[0] == '/' ? name : DIRS_PATH("%s/%s", dir, name);
     struct stat info;
     ssize_t count = -1;
     size_t skipped = 0;
-    int fd;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 
-    (void)snprintf(
-        path, sizeof path, "%s%s%s", name[0] == '/' ? "" : dir, name[0] == '/' ? "" : "/", name);
-    fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     if (fd != -1 && fstat(fd, &info) == 0) {
         count = pread(fd, end, sizeof end, info.st_size > LOG_BYTES ? info.st_size - LOG_BYTES : 0);
     }
@@ -164,9 +148,13 @@ void support_print_postgres_log(const struct support_place *place)
 {
     char list[3 * PATH_MAX];
     char *rest = list;
+    struct err err;
 
     become_owner(place, place->data_dir);
-    if (!read_small(place->data_dir, "current_logfiles", list, sizeof list)) {
+    if (file_read(
+            DIRS_PATH("%s/current_logfiles", place->data_dir), list, sizeof list, NULL, &err) !=
+        STATUS_OK) {
+        (void)printf("Not collected: %s\n", err.text);
         (void)puts("Without logging_collector, PostgreSQL writes to the output of the service.");
         return;
     }
@@ -245,14 +233,8 @@ enum status support_create(const char *path, int *fd, struct err *err)
 
 enum status support_write(const char *path, int fd, const struct text *text, struct err *err)
 {
-    int cause = 0;
+    int cause = dprintf(fd, "%s", text->data) < 0 ? errno : 0;
 
-    for (size_t done = 0; done < text->length && cause == 0;) {
-        const ssize_t count = write(fd, &text->data[done], text->length - done);
-
-        cause = count == -1 ? errno : 0;
-        done += count == -1 ? 0 : (size_t)count;
-    }
     if (close(fd) != 0 && cause == 0) {
         cause = errno;
     }

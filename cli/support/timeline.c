@@ -22,9 +22,7 @@ static bool is_in(const struct node *all, const struct node *event)
 
 void timeline_merge(struct tree *tree, struct node *all, const struct node *answer)
 {
-    const struct node *events = tree_child(answer, "events");
-
-    for (const struct node *event = events == NULL ? NULL : events->first; event != NULL;
+    for (const struct node *event = member_first(answer, "events"); event != NULL;
          event = event->next) {
         if (!is_in(all, event)) {
             tree_append(all, tree_copy(tree, event));

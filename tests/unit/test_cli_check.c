@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/check/check_address.h"
 #include "cli/check/check_cluster.h"
 #include "cli/check/check_here.h"
 #include "cli/check/check_machine.h"

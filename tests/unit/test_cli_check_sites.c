@@ -1,4 +1,4 @@
-#include "cli/check/check_sites.h"
+#include "cli/check/check_cluster.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "cli/check/check_suspension.h"
+#include "cli/check/check_cluster.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -17,10 +17,4 @@ MUST_CHECK enum status repository_read_history(
     const struct repository *repository, const struct backups *backups, uint32_t timeline,
     char **history, struct err *err);
 
-/* Runs a line for the shell that may print a line for each file of the repository. `limit_ms` may
- * be 0. After a success the caller frees the output. */
-MUST_CHECK enum status repository_capture(
-    const struct repository *repository, const char *line, uint64_t limit_ms, char **output,
-    struct err *err);
-
 #endif

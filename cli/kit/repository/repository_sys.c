@@ -13,6 +13,7 @@
 #define LIMIT_MS       60000
 #define ERRORS_SIZE    2048
 #define LEAST_FOR_HOST 55
+#define LISTING_SIZE   ((size_t)256 << 20) /* For two million files. Unused pages cost nothing. */
 
 /* The first version of pgBackRest 2 that knows a version of PostgreSQL. */
 static const struct {
@@ -37,7 +38,7 @@ static int run_shell(
     return run_process(&how, err);
 }
 
-static enum status judge(int code, const char *errors, struct err *err)
+static enum status judge(int code, uint64_t limit_ms, const char *errors, struct err *err)
 {
     const char *error = strstr(errors, "ERROR: ");
 
@@ -47,7 +48,7 @@ static enum status judge(int code, const char *errors, struct err *err)
     if (code == RUN_TIMED_OUT) {
         return ERR(
             err, TIMEOUT, "the repository does not answer for %d s; see whether its server runs",
-            LIMIT_MS / 1000);
+            (int)(limit_ms / 1000));
     }
     if (code == RUN_FAILED) {
         return err->status;
@@ -63,25 +64,44 @@ static enum status judge(int code, const char *errors, struct err *err)
         errors[0] == '\0' ? "pgBackRest has failed" : errors);
 }
 
-enum status repository_run(
-    const struct repository *repository, const char *line, char **output, struct err *err)
+static enum status capture(
+    const struct repository *repository, const char *line, uint64_t limit_ms, size_t size,
+    char **output, struct err *err)
 {
-    char *bytes = malloc(BACKUPS_JSON_MAX + 1);
+    char *bytes = malloc(size);
     char said[ERRORS_SIZE];
-    struct text texts[2];
-    const struct run how = {.limit_ms = LIMIT_MS, .output = &texts[0], .errors = &texts[1]};
+    struct text text;
+    struct text errors;
+    const struct run how = {.limit_ms = limit_ms, .output = &text, .errors = &errors};
     enum status status;
 
     ASSERT(bytes != NULL);
-    text_init(&texts[0], bytes, BACKUPS_JSON_MAX + 1);
-    text_init(&texts[1], said, sizeof said);
-    status = judge(run_shell(repository, line, how, err), said, err);
+    text_init(&text, bytes, size);
+    text_init(&errors, said, sizeof said);
+    status = judge(run_shell(repository, line, how, err), limit_ms, said, err);
+    if (text_overflowed(&text)) {
+        status = ERR(err, FULL, "the repository has too many files; let old backups expire");
+    }
     if (status == STATUS_OK && output != NULL) {
-        *output = bytes;
+        *output = realloc(bytes, text.length + 1);
+        ASSERT(*output != NULL);
     } else {
         free(bytes);
     }
     return status;
+}
+
+enum status repository_run(
+    const struct repository *repository, const char *line, char **output, struct err *err)
+{
+    return capture(repository, line, LIMIT_MS, BACKUPS_JSON_MAX + 1, output, err);
+}
+
+enum status repository_capture(
+    const struct repository *repository, const char *line, uint64_t limit_ms, char **output,
+    struct err *err)
+{
+    return capture(repository, line, limit_ms, LISTING_SIZE, output, err);
 }
 
 enum status repository_read(

@@ -48,6 +48,11 @@ MUST_CHECK enum status repository_check_options(
 MUST_CHECK enum status repository_run(
     const struct repository *repository, const char *line, char **output, struct err *err);
 
+/* The same for a line that may name each file of the repository. `limit_ms` may be 0. */
+MUST_CHECK enum status repository_capture(
+    const struct repository *repository, const char *line, uint64_t limit_ms, char **output,
+    struct err *err);
+
 /* Runs a line for the shell, without a time limit and with the output of this process. `password`
  * is PostgreSQL's, or NULL. True if it has succeeded. */
 MUST_CHECK bool repository_run_shown(

@@ -1,9 +1,9 @@
 #include "cli/kit/repository/welcome.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/plan/settle.h"
 #include "cli/kit/repository/marks.h"
@@ -36,9 +36,6 @@ struct node *welcome_section(struct tree *tree, const struct conf_backup *backup
 {
     struct node *section = tree_map(tree);
 
-    if (section == NULL) {
-        return NULL;
-    }
     tree_put(tree, section, "stanza", tree_string(tree, backup->stanza));
     if (backup->directory != NULL) {
         tree_put(tree, section, "directory", tree_string(tree, backup->directory));
@@ -62,12 +59,10 @@ const char *welcome_directory(const char *typed)
 static uint32_t find_major(const struct node *root)
 {
     const char *dir = node_text(tree_get(root, "postgresql.bin_dir"));
-    char program[1100];
+    const char *program = dir == NULL ? "postgres" : DIRS_PATH("%s/postgres", dir);
     const char *const arguments[] = {program, "--version", NULL};
     char version[256];
 
-    (void)snprintf(
-        program, sizeof program, "%s%spostgres", dir == NULL ? "" : dir, dir == NULL ? "" : "/");
     return run_program(arguments, version, sizeof version) == 0 ? programs_major(version) : 0;
 }
 
@@ -112,6 +107,7 @@ enum status welcome_first(
     struct repository repository = {.backup.stanza = member_field(root, "scope")};
     char retention[REPOSITORY_OPTION_SIZE] = "";
     bool has_stanza = false;
+    struct node *section;
 
     if (directory == NULL) {
         return STATUS_OK;
@@ -121,15 +117,10 @@ enum status welcome_first(
         repository_read_option(&repository, "repo-retention-full", retention, err) != STATUS_OK) {
         return err->status;
     }
-    tree_put_path(
-        &ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION,
-        welcome_section(&ctl->tree, &repository.backup, retention[0] == '\0'));
-    tree_put_path(
-        &ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION ".verify",
-        tree_scalar(&ctl->tree, NODE_BOOL, "true"));
-    tree_put_path(
-        &ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION ".fast",
-        tree_scalar(&ctl->tree, NODE_BOOL, "true"));
+    section = welcome_section(&ctl->tree, &repository.backup, retention[0] == '\0');
+    ctl_put_true(ctl, section, "verify");
+    ctl_put_true(ctl, section, "fast");
+    tree_put_path(&ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION, section);
     if (tree_full(&ctl->tree)) {
         return ERR(err, FULL, "out of memory");
     }
