@@ -201,7 +201,6 @@ static enum status write_settings(
     struct enabling *enabling, const struct settings_file *file, struct err *err)
 {
     if (settings_file_write(settle_path(enabling->ctl), file, err) != STATUS_OK) {
-        err_add_context(err, "the settings cannot take the section tls, and stay as they are");
         return err->status;
     }
     conf_unload(&enabling->file);
