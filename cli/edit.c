@@ -332,11 +332,16 @@ void edit_tell_warnings(
 {
     struct problems old;
     struct problems found;
+    struct problems refusals;
     const struct conf_backup old_backup = find_problems(tree, before, &old);
     const struct conf_backup new_backup = find_problems(tree, wanted, &found);
 
     tell_unknown_codes(before, wanted, out);
     tell_reach(&old_backup, &new_backup, out);
+    problems_init(&refusals);
+    if (!conf_dynamic_validate(tree, wanted, before, &refusals)) {
+        return; /* A warning would say that a misspelt key is kept. */
+    }
     for (uint32_t i = 0; i < found.count; i++) {
         const struct problem *problem = &found.items[i];
 

@@ -22,6 +22,7 @@
 #include "cli/prompt_sys.h"
 #include "cli/restarts.h"
 #include "conf/conf.h"
+#include "conf/misspelt.h"
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
 
@@ -366,6 +367,22 @@ static enum outcome change_to(
     return send_difference(ctl, change, edited, wanted, wrong);
 }
 
+/* Some settings of the cluster, such as synchronous_mode, only look like parameters. */
+static void advise_parameters(
+    struct ctl *ctl, const struct options_list *settings, struct text *out)
+{
+    for (size_t i = 0; i < settings->count; i++) {
+        const char *setting = settings->values[i];
+        const char *key = tree_text_n(&ctl->tree, setting, strcspn(setting, ".="));
+        int length = 0;
+
+        if (key != NULL && misspelt_is_parameter(key) &&
+            misspelt_key(conf_table(CONF_TABLE_DYNAMIC), key, &length) == NULL) {
+            text_addf(out, "\nFor a parameter of PostgreSQL, write: -p %s", setting);
+        }
+    }
+}
+
 static int edit_by_options(
     struct ctl *ctl, const struct change *change, const struct edited *edited)
 {
@@ -383,6 +400,7 @@ static int edit_by_options(
     }
     outcome = change_to(ctl, change, edited, wanted, &wrong);
     if (outcome == OUTCOME_WRONG) {
+        advise_parameters(ctl, &change->settings, &wrong);
         return ctl_error("%s", why);
     }
     return outcome == OUTCOME_DONE ? CTL_OK : CTL_FAILED;

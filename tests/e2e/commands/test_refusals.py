@@ -32,3 +32,16 @@ def test_tls_enable_leaves_settings_that_the_section_would_spoil(cluster):
     assert cluster.settings.read_text() == before
     assert not list(cluster.folder.glob("*.new"))
     assert cluster.changes == []
+
+
+@pytest.mark.parametrize(("setting", "names_option"), [
+    ("work_mem=8MB", True),
+    ("synchronous_mod=quorum", False),
+    ("synchronous_mode=perhaps", False),
+    ("postgresql.parameters.work_mem=much", False),
+])
+def test_edit_config_does_not_promise_to_keep_a_key_that_is_refused(cluster, setting, names_option):
+    cluster.answer_all("PATCH /config", 400, "the reason of the cluster")
+    said = refused(cluster.ctl("edit-config", "--force", "-s", setting), "reason of the cluster")
+    assert "is kept" not in said
+    assert (f"-p {setting}" in said) == names_option
