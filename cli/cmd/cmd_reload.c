@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/name.h"
 #include "base/words.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
@@ -31,6 +32,14 @@ static int reload_member(struct ctl *ctl, const struct node *member)
     if (answer.code != 200 && answer.code != 202) {
         (void)printf(
             "Failed: reload for member %s, status code=%ld, (%s)\n", name, answer.code, body);
+        if (answer.code == 401) {
+            (void)fflush(stdout);
+            (void)fprintf(
+                stderr,
+                "If the API's password is new, %s still has the old one. Run `sudo systemctl "
+                "reload " PRODUCT_NAME "` there, or send SIGHUP to its daemon.\n",
+                name);
+        }
     } else if (ctl_answer_code(&answer) == ANSWER_RELOAD_FAILED) {
         (void)printf(
             "Failed: reload for member %s: %s\n", name, without(body, WORDS_RELOAD_FAILED));

@@ -45,3 +45,10 @@ def test_edit_config_does_not_promise_to_keep_a_key_that_is_refused(cluster, set
     said = refused(cluster.ctl("edit-config", "--force", "-s", setting), "reason of the cluster")
     assert "is kept" not in said
     assert (f"-p {setting}" in said) == names_option
+
+
+@pytest.mark.parametrize("code", [401, 500])
+def test_reload_names_the_signal_if_the_daemon_has_another_password(cluster, code):
+    cluster.answer_all("POST /reload", code, "no")
+    said = refused(cluster.ctl("reload", "demo", "n2", "--force"), f"status code={code}")
+    assert ("systemctl reload pgbaton" in said) == (code == 401)
