@@ -125,8 +125,10 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     if (text_equal(verb, "list") && call.count == 1 && stanza != NULL && !job.restarts &&
         !is_full) {
         job.repository.backup = (struct conf_backup){.stanza = stanza, .directory = directory};
-        return welcome_check_names(&job.repository.backup, &err) == STATUS_OK ? list(&job)
-                                                                              : ctl_fail(&err);
+        if (welcome_check_names(&job.repository.backup, &err) != STATUS_OK) {
+            return ctl_fail(&err);
+        }
+        return list(&job) == CTL_OK ? promise_show_noted(&job.repository) : CTL_FAILED;
     }
     if (!enables && !lists && !verifies && !(is_plain && text_equal(verb, "now"))) {
         return ctl_call_usage(&call, usage);

@@ -59,6 +59,9 @@ MUST_CHECK enum status promise_add_maker(
 /* Prints the windows that the primary has found. Returns an exit status. */
 int promise_show(struct ctl *ctl);
 
+/* Without a cluster: prints the damage that is noted in the stanza. Returns an exit status. */
+int promise_show_noted(const struct repository *repository);
+
 /* `backup verify`, as the owner of the primary's data directory. Returns an exit status. */
 int promise_verify(const struct backup_job *job);
 

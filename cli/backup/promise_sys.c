@@ -102,6 +102,35 @@ int promise_show(struct ctl *ctl)
     return CTL_OK;
 }
 
+static void print_damage(const char *finder, const struct backups_note *note)
+{
+    char time[WHEN_SIZE];
+
+    if (note->words[0] != '\0') {
+        when_print(note->wall_ms / 1000 * 1000, 'T', time);
+        (void)printf(
+            "At %s %s found these backups or segments damaged or lost:%s\n", time, finder,
+            note->words);
+    }
+}
+
+int promise_show_noted(const struct repository *repository)
+{
+    struct backups found;
+    struct err err;
+
+    if (repository_read(repository, &found, &err) != STATUS_OK) {
+        (void)printf("The stanza does not tell whether it is damaged: %s\n", err.text);
+        return CTL_OK;
+    }
+    print_damage("a verification", &found.verified);
+    print_damage("the primary", &found.damage);
+    backups_free(&found);
+    (void)printf("This list shows no gaps of the archive. `" CTL_NAME
+                 " restore` looks for them.\n");
+    return CTL_OK;
+}
+
 /* Puts the result into `found`. */
 static enum status read_all(
     const struct repository *repository, struct backups *found, struct err *err)

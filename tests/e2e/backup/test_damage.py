@@ -127,6 +127,8 @@ def test_a_cut_file_is_found_told_and_repaired(lab):
     assert first in wait_for_warning(lab, "backup_damaged")
     lab.patch_config({"pause": None})
     [window] = wait_for_windows(lab, 1)
+    listing = ("backup", "list", "--stanza", "demo", "--repository", str(lab.repository.path))
+    lab.wait_for(lambda: f"damaged or lost: {first}" in lab.ctl(*listing).stdout, "the stored note")
     assert len(fulls(lab)) == 2
     assert window["from"] > promise(lab)["restorable_since"]
     lab.wait_for(lambda: heard.exists() and "backup_damaged" in heard.read_text(), "on_event")
