@@ -370,12 +370,17 @@ int operation_begin(struct operation *operation)
     if (status != CTL_OK || operation_step(operation)->name == NULL) {
         return status;
     }
-    if (worker_kill(operation->log, &err) != STATUS_OK ||
-        operation_save(operation, &err) != STATUS_OK) {
-        (void)undo_here(operation); /* The steps say what fails. */
-        return ctl_fail(&err);
+    if (operation_is_running(operation)) {
+        (void)ERR(
+            &err, REFUSED,
+            "another run of this command is at work on this node, so this one does nothing. Its "
+            "output is in %s",
+            operation->log);
+    } else if (operation_save(operation, &err) == STATUS_OK) {
+        return run_worker(operation, work_on);
     }
-    return run_worker(operation, work_on);
+    (void)undo_here(operation); /* The steps say what fails. */
+    return ctl_fail(&err);
 }
 
 int operation_go_on(struct operation *operation)

@@ -98,8 +98,8 @@ MUST_CHECK enum status operation_recall(struct operation *operation, struct err 
 /* For --check: runs the steps of that phase, and undoes them. */
 int operation_check(struct operation *operation);
 
-/* Runs all steps. When the worker's turn comes, the journal and the worker of an earlier run end.
- * The caller sees nothing that the worker changes in memory. */
+/* Runs all steps. When the worker's turn comes, this refuses if another worker runs, and else
+ * replaces the journal. The caller sees nothing that the worker changes in memory. */
 int operation_begin(struct operation *operation);
 
 /* After operation_recall(): shows the worker, or starts one at step `at`. If the earlier run was

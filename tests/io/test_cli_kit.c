@@ -1,7 +1,11 @@
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "base/file_sys.h"
 #include "cli/kit/operation_sys.h"
@@ -154,6 +158,42 @@ static void test_an_operation_goes_back_after_a_failure_until_its_steps_are_fina
     assert_run(operation_check, "", CTL_OK, "+a-a");
 }
 
+static int gate[2];
+
+/* A worker is known by its lock on the log. This one stays until the gate closes. */
+static void pose_as_worker(void)
+{
+    const struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    const int log = open(operation.log, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    char byte;
+
+    (void)close(gate[0]);
+    _exit(
+        setsid() == -1 || fcntl(log, F_SETLK, &lock) != 0 || write(gate[1], "", 1) != 1 ||
+        read(gate[1], &byte, 1) != 0);
+}
+
+static void test_a_second_operation_leaves_a_running_one_alone(void **state)
+{
+    int status;
+    pid_t worker;
+    char byte;
+
+    (void)state;
+    assert_run(operation_check, "", CTL_OK, "+a-a");
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, gate), 0);
+    worker = fork();
+    if (worker == 0) {
+        pose_as_worker();
+    }
+    (void)close(gate[1]);
+    assert_int_equal(read(gate[0], &byte, 1), 1);
+    assert_run(operation_begin, "", CTL_FAILED, "+a-a");
+    (void)close(gate[0]);
+    assert_int_equal(waitpid(worker, &status, 0), worker);
+    assert_int_equal(status, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +201,7 @@ int main(void)
         cmocka_unit_test(test_settings_keep_their_mode_and_take_no_mistake),
         cmocka_unit_test(test_a_program_gets_all_its_arguments_and_a_time_limit),
         cmocka_unit_test(test_an_operation_goes_back_after_a_failure_until_its_steps_are_final),
+        cmocka_unit_test(test_a_second_operation_leaves_a_running_one_alone),
     };
     int failures;
 
