@@ -181,7 +181,48 @@ static int go_on(struct job *job, struct job *fresh)
                : CTL_FAILED;
 }
 
-/* The way back needs no journal to be repeated, and it ends whatever else runs here. */
+/* Whether --back goes on with the journal of an earlier --back. An operator who has started the
+ * first node's daemon has given that run up. */
+static bool back_goes_on(const struct job *job, const struct job *fresh)
+{
+    const struct operation_step *step = operation_step(&job->operation);
+    const bool has_daemon = this_node_runs(job->node.store);
+    struct err away;
+
+    if (job->to == NULL || job->node.config == NULL ||
+        member_find(job->node.cluster, job->first) == NULL) {
+        return false;
+    }
+    if (job->meeting.from == NULL) {
+        return fresh->meeting.from == NULL &&
+               (job->operation.had_worker ? !has_daemon || !text_equal(step->name, "tell")
+                                          : !has_daemon && step->phase == OPERATION_FINAL);
+    }
+    if (meeting_visit(&job->meeting, NULL, NULL, &away) == STATUS_OK) {
+        return true; /* The first node waits for this one. */
+    }
+    /* A first node that refuses the code has begun anew. */
+    return fresh->meeting.from != NULL && text_equal(fresh->meeting.from, job->meeting.from) &&
+           (job->operation.had_worker || step->phase == OPERATION_FINAL ||
+            (job->how[0] != '\0' && away.status != STATUS_REFUSED));
+}
+
+static int go_on_back(struct job *job)
+{
+    struct err err;
+
+    if (job->meeting.from == NULL &&
+        meeting_add_members(&job->meeting, job->node.cluster, job->first, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    job->is_back_already = !swap_is_done(job->node.settings);
+    return job->is_back_already ||
+                   upgrade_node_find(job->to, job->bin_dir, job->data_dir, &job->node) == CTL_OK
+               ? watch_copy(job, operation_go_on(&job->operation))
+               : CTL_FAILED;
+}
+
+/* The way back also works without a journal, and then ends whatever else runs here. */
 static int run(struct job *job, const char *name)
 {
     static struct job earlier;
@@ -200,9 +241,8 @@ static int run(struct job *job, const char *name)
         status = is_same ? go_on(&earlier, job) : BEGIN_ANEW;
         return status == BEGIN_ANEW ? begin(job, name, false) : status;
     }
-    if (is_same && earlier.operation.had_worker &&
-        (job->meeting.from != NULL) == (earlier.meeting.from != NULL)) {
-        return operation_go_on(&earlier.operation);
+    if (is_same && back_goes_on(&earlier, job)) {
+        return go_on_back(&earlier);
     }
     has_prepared = earlier.operation.is_recalled && !is_same && earlier.meeting.from == NULL &&
                    has_same_places(&earlier, job);

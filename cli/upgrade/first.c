@@ -10,6 +10,7 @@
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
 #include "cli/rolling.h"
+#include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/job.h"
 #include "cli/upgrade/reuse_sys.h"
 
@@ -51,18 +52,20 @@ static int check_files(void *argument)
     return upgrade_node_check(&job->node, true);
 }
 
-static int prepare(void *argument)
-{
-    struct job *job = argument;
-
-    return upgrade_node_prepare(&job->node, &job->keeps_logs);
-}
-
 static int remove_new(void *argument)
 {
     struct job *job = argument;
 
     return job->keeps_logs ? CTL_OK : upgrade_node_remove(&job->node);
+}
+
+/* No directory stays while the command waits for people, because no journal would know of it. */
+static int prepare(void *argument)
+{
+    struct job *job = argument;
+    const int status = upgrade_node_prepare(&job->node, &job->keeps_logs);
+
+    return remove_new(job) == CTL_OK ? status : CTL_FAILED;
 }
 
 static int gather(void *argument)
@@ -76,7 +79,7 @@ static int gather(void *argument)
     (void)snprintf(
         options, sizeof options, "%s%s%s--from", job_is_back(job) ? "--back " : "",
         job->no_way_back ? "--no-way-back " : "", job->force ? "--force " : "");
-    (void)snprintf(greeting, sizeof greeting, "%s %s", job->direction, job->first);
+    (void)snprintf(greeting, sizeof greeting, "%s:%s %s", job->direction, job->to, job->first);
     call.command = job_command(job, options);
     if (meeting_add_members(&job->meeting, job->node.cluster, job->first, &err) == STATUS_OK) {
         meeting_tell_all(&job->meeting, greeting);
@@ -113,6 +116,21 @@ static int dismiss(void *argument)
     meeting_tell_all(&job->meeting, JOB_STAY);
     (void)meet(job, DISMISS_MS, ""); /* A node that does not hear it gives up by itself. */
     return CTL_OK;
+}
+
+/* From here on the new directories count as ours, and somebody may have made one meanwhile. */
+static int check_place(void *argument)
+{
+    struct job *job = argument;
+
+    return upgrade_node_do(&job->node, dirs_check);
+}
+
+static int make_new(void *argument)
+{
+    struct job *job = argument;
+
+    return upgrade_node_do(&job->node, upgrade_make_new);
 }
 
 /* The others may have taken minutes to come. Meanwhile somebody may have ended the command on one
@@ -335,9 +353,11 @@ static int sum_up(void *argument)
 static const struct operation_step steps_on[] = {
     {"members",    check_members,  NULL,            OPERATION_CHECK, 0},
     {"files",      check_files,    NULL,            OPERATION_CHECK, 0},
-    {"prepare",    prepare,        remove_new,      OPERATION_CHECK, 0},
+    {"prepare",    prepare,        NULL,            OPERATION_CHECK, 0},
     {"gather",     gather,         NULL,            OPERATION_ASK,   0},
     {"confirm",    confirm,        dismiss,         OPERATION_ASK,   0},
+    {"place",      check_place,    NULL,            OPERATION_ASK,   0},
+    {"initdb",     make_new,       remove_new,      OPERATION_WORK,  0},
     {"roll-call",  call_roll,      NULL,            OPERATION_WORK,  0},
     {"pause",      hold,           release,         OPERATION_WORK,  0},
     {"pg_upgrade", run_pg_upgrade, undo_pg_upgrade, OPERATION_WORK,  0},

@@ -1,6 +1,7 @@
 /*
  * The steps of each node but the first one. They are the same for both directions.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/name.h"
@@ -24,6 +25,7 @@ static enum status keep_greeting(void *owner, char *text, struct err *err)
 {
     struct job *job = owner;
     const char *name = strchr(text, ' ');
+    const char *to = text + strcspn(text, ": ");
 
     if (name == NULL) {
         return ERR(
@@ -37,6 +39,13 @@ static enum status keep_greeting(void *owner, char *text, struct err *err)
             err, INVALID,
             "one of the two nodes was given --back and the other was not; run exactly the "
             "command that the other node shows");
+    }
+    if (*to == ':' && strtoul(to + 1, NULL, 10) != strtoul(job->to, NULL, 10)) {
+        return ERR(
+            err, INVALID,
+            "the other node was given --to %lu, and this one --to %s; run exactly the command that "
+            "the other node shows",
+            strtoul(to + 1, NULL, 10), job->to);
     }
     text_copy_cut(job->first, sizeof job->first, name + 1);
     return member_find(job->node.cluster, job->first) != NULL
@@ -91,8 +100,10 @@ static enum status keep_word(void *owner, char *text, struct err *err)
                                             : STATUS_OK;
     }
     text_copy_cut(job->how, sizeof job->how, text);
-    if (strchr(text, ' ') != NULL) {
-        return keep_greeting(job, text, err);
+    if (strchr(text, ' ') != NULL && keep_greeting(job, text, err) != STATUS_OK) {
+        (void)ctl_fail(err);
+        text_copy_cut(job->how, sizeof job->how, JOB_STAY); /* The try of this node is over. */
+        return err->status;
     }
     return is_order(text) ? save_for(job, "leave", err) : STATUS_OK;
 }
@@ -109,7 +120,7 @@ static bool come(struct job *job, uint64_t limit_ms, const char *help)
 {
     struct await await = await_begin(job->ctl, limit_ms, ASK_MS);
 
-    while (!has_come(job)) {
+    while (!has_come(job) && !text_equal(job->how, JOB_STAY)) {
         struct node *config = NULL;
         struct err silent;
 

@@ -52,9 +52,22 @@ const char *job_help_there(const struct job *job)
     static char help[COMMAND_SIZE + 256];
 
     (void)snprintf(
-        help, sizeof help, "If its command has ended, %s run on every node: sudo " CTL_NAME " %s",
-        job_is_back(job) ? "kill the process of this one, and"
-                         : "run it there again. If that node is lost,",
+        help, sizeof help,
+        "If its command has ended, run it there again. If that node is lost, %srun on every node: "
+        "sudo " CTL_NAME " %s",
+        job_is_back(job) && job->meeting.from == NULL ? "start the daemon here, and " : "",
+        job_command(job, "--back"));
+    return help;
+}
+
+static const char *help_here(const struct job *job)
+{
+    static char help[COMMAND_SIZE + 256];
+
+    (void)snprintf(
+        help, sizeof help, "run the same command again. %s run on every node: sudo " CTL_NAME " %s",
+        job_is_back(job) ? "If a node is lost, start the daemon of the one that began, and"
+                         : "To go back instead,",
         job_command(job, "--back"));
     return help;
 }
@@ -62,10 +75,7 @@ const char *job_help_there(const struct job *job)
 /* A power cut ends this process, so it says it before. */
 void job_say_what_helps(const struct job *job)
 {
-    (void)printf(
-        "If this breaks off, %s on every node: sudo " CTL_NAME " %s\n",
-        job_is_back(job) ? "run" : "run the same command again. To go back instead, run",
-        job_command(job, "--back"));
+    (void)printf("If this breaks off, %s\n", help_here(job));
 }
 
 int job_leave(struct job *job, bool is_first, bool reuses)
@@ -88,9 +98,7 @@ static void advise(const void *argument)
 
     if (!text_equal(operation_step(&job->operation)->name, "start")) {
         (void)ctl_error(
-            "this has stopped half way, and no row is lost. %s on every node: sudo " CTL_NAME " %s",
-            job_is_back(job) ? "Run" : "Run the same command again. To go back instead, run",
-            job_command(job, "--back"));
+            "this has stopped half way, and no row is lost. To go on, %s", help_here(job));
     }
 }
 

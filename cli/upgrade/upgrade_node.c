@@ -93,6 +93,19 @@ static int as_owner(const struct upgrade_node *node, task *run)
     return node->witness ? CTL_OK : exit_status(run_task(node, data, true, run));
 }
 
+static upgrade_task *plain_task;
+
+static enum status work_plain(const struct upgrade_node *node, struct err *err)
+{
+    return plain_task(&node->upgrade, err);
+}
+
+int upgrade_node_do(const struct upgrade_node *node, upgrade_task *run)
+{
+    plain_task = run;
+    return as_owner(node, work_plain);
+}
+
 static int as_owner_of_store(const struct upgrade_node *node, task *run)
 {
     return exit_status(run_task(node, node->store, false, run));
@@ -293,7 +306,11 @@ static enum status work_copy(const struct upgrade_node *node, struct err *err)
 
 static enum status work_check_replica(const struct upgrade_node *node, struct err *err)
 {
-    return survey_check_replica(&node->upgrade, err);
+    const struct upgrade *upgrade = &node->upgrade;
+
+    return survey_check_replica(upgrade, err) == STATUS_OK
+               ? carry_to_stash(upgrade->new_data, upgrade->new_config, err)
+               : err->status;
 }
 
 static enum status work_try_settings(const struct upgrade_node *node, struct err *err)
@@ -382,6 +399,13 @@ int upgrade_node_check(struct upgrade_node *node, bool is_primary)
     fits = as_owner(node, work_copy) == CTL_OK &&
            as_owner_of_settings(node, work_try_settings) == CTL_OK &&
            (is_primary || as_owner(node, work_check_replica) == CTL_OK);
+    if (fits && !is_primary && as_owner_of_settings(node, work_try_settings) != CTL_OK) {
+        fits = false;
+        (void)ctl_error(
+            "the daemon of a replica starts with an empty data directory. On each node, move that "
+            "file out of \"%s\", and correct the settings",
+            node->upgrade.old_data);
+    }
     return upgrade_node_remove(node) == CTL_OK && fits ? CTL_OK : CTL_FAILED;
 }
 

@@ -26,6 +26,10 @@ struct upgrade_node {
     FILE *notes; /* The facts of the old primary; see compare_sys.h. */
 };
 
+/* Runs a task as the owner of the data. A witness has none, and does nothing. */
+typedef enum status upgrade_task(const struct upgrade *upgrade, struct err *err);
+int upgrade_node_do(const struct upgrade_node *node, upgrade_task *run);
+
 /* Reads the settings, which is enough for upgrade_node_has_run(). The second function then finds
  * the programs and directories of both versions. `bin_dir` and `data_dir` are NULL or an option of
  * the user. */

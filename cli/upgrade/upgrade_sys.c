@@ -327,19 +327,27 @@ static enum status run_check(
                : err->status;
 }
 
-enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
+enum status upgrade_make_new(const struct upgrade *upgrade, struct err *err)
 {
     struct upgrade_facts facts;
     struct server server;
     enum status status = survey_find(upgrade, false, &server, err);
 
-    status = status != STATUS_OK ? status : survey_check(&server, err);
     status = status != STATUS_OK ? status : ask_facts(&server, &facts, err);
     status = status != STATUS_OK ? status : dirs_make(upgrade->new_data, upgrade->old_data, err);
     status = status != STATUS_OK ? status : enter_parent(upgrade, err);
     status = status != STATUS_OK ? status : run_initdb(&server, &facts, err);
-    status = status != STATUS_OK ? status : put_parameters(&server, err);
-    if (status != STATUS_OK) {
+    return status != STATUS_OK ? status : put_parameters(&server, err);
+}
+
+enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
+{
+    struct upgrade_facts facts;
+    struct server server;
+
+    if (survey_find(upgrade, false, &server, err) != STATUS_OK ||
+        survey_check(&server, err) != STATUS_OK || ask_facts(&server, &facts, err) != STATUS_OK ||
+        upgrade_make_new(upgrade, err) != STATUS_OK) {
         return err->status = STATUS_INVALID; /* There are no logs to keep. */
     }
     return run_check(&server, &facts, err);

@@ -35,8 +35,11 @@ MUST_CHECK enum status upgrade_find_again(
     const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
     struct upgrade *upgrade, struct err *err);
 
-/* Makes the new directory, which must not exist, and asks pg_upgrade whether it can take over the
- * data. PostgreSQL runs meanwhile. REFUSED: a program has failed, and left its logs there. */
+/* Makes the new directory, which must not exist. PostgreSQL runs meanwhile. */
+MUST_CHECK enum status upgrade_make_new(const struct upgrade *upgrade, struct err *err);
+
+/* Does that, and asks pg_upgrade whether it can take over the data. REFUSED: a program has failed,
+ * and left its logs there. */
 MUST_CHECK enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err);
 
 /* What upgrade_run() has to know of the old server. */

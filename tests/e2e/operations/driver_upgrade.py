@@ -3,7 +3,6 @@
 import concurrent.futures
 import functools
 import pathlib
-import shutil
 import signal
 
 import pytest
@@ -37,7 +36,7 @@ class Upgrade(Driver):
             self.close()
             programs = programs_of(OLD)
             self.pool = self.enter_context(concurrent.futures.ThreadPoolExecutor())
-            self.lab = self.enter_context(Lab(names=self.names))
+            self.lab = self.enter_context(Lab(names=self.names, dcs={"ttl": 10}))
             (self.lab.dir / "code").write_text("k3vq-8hzm-x5rd-t7wb-p2nc-j9fs\n")
             (self.lab.dir / "code").chmod(0o600)
             for node in self.lab.nodes.values():
@@ -115,14 +114,11 @@ class UpgradeOnThePrimary(Upgrade):
         self.prepare()
         follower = self.start(self.other) if self.has_passed(step, "gather") else None
         self.run_until_killed(self.first, variables)
-        if follower and not self.has_passed(step, "roll-call"):
+        if follower and not self.has_passed(step, "initdb"):
             follower.process.send_signal(signal.SIGINT)
         if step in ("pause", "pg_upgrade", "keeper"):
             said = self.lab.ctl("resume", check=False).stderr
             assert f"`upgrade` on {self.first} has paused" in said and "--back" in said, said
-        if step in ("prepare", "gather", "confirm"):  # There is no journal yet.
-            assert "exists already; remove it" in self.command(self.first).finish()[1]
-            shutil.rmtree(self.new_data(self.first))
 
     def go_on(self, step: str) -> None:
         """Until the node leaves, the way on is to begin anew."""
@@ -131,7 +127,7 @@ class UpgradeOnThePrimary(Upgrade):
             self.assert_others_end(0)
             self.assert_whole(self.new)
             return
-        if self.has_passed(step, "roll-call"):
+        if self.has_passed(step, "initdb"):
             status, said = self.command(self.first).finish()
             assert status == 1 and "Run the command again to begin anew" in said, said
             self.assert_others_end(1)
@@ -163,3 +159,35 @@ class UpgradeOnAReplica(Upgrade):
 
     def go_back(self, step: str) -> None:
         (self.go_back_together if step == "start" else self.go_back_one_by_one)()
+
+
+class UpgradeBackOnTheFirst(Upgrade):
+    """The way back from a finished upgrade, which has no way back itself."""
+
+    steps, ways = steps_of("cli/upgrade/first.c", "steps_back"), ("on",)
+    leads = True
+
+    def back(self, leads: bool, variables: dict[str, str] | None = None) -> Command:
+        words = () if leads else ("--from", self.lab.net.addresses[self.other])
+        return self.command(self.other if leads else self.first, "--back", *words,
+                            variables=variables)
+
+    def break_off(self, step: str, variables: dict[str, str]) -> None:
+        self.prepare()
+        succeed([self.command(name) for name in self.names])
+        self.assert_whole(self.new)
+        self.waiting = [self.pool.submit(self.back(not self.leads).finish)]
+        status, said = self.back(self.leads, variables).finish()
+        assert status == -signal.SIGKILL or "has ended half way" in said, f"{step}: {said}"
+
+    def go_on(self, step: str) -> None:
+        succeed([self.back(self.leads)])
+        self.assert_others_end(0)
+        self.assert_whole(OLD)
+
+    go_back = go_on
+
+
+class UpgradeBackOnAnother(UpgradeBackOnTheFirst):
+    steps = steps_of("cli/upgrade/follow.c", "steps")
+    leads = False

@@ -11,8 +11,9 @@ import pytest
 import yaml
 
 from driver_upgrade import OLD, UpgradeOnThePrimary
-from lab import PATIENCE, POSTGRES_PROGRAMS
+from lab import PATIENCE, POSTGRES_PROGRAMS, own_by_postgres
 from release import Release
+from test_backup_upgrade import programs_of
 from test_cli import make_cluster, make_upgraded, refused  # noqa: F401
 from test_major_upgrade import Command, finish, succeed
 
@@ -68,6 +69,53 @@ def test_a_failed_upgrade_leaves_the_pause_of_the_operator():
         lab.net.heal()
         lab.ctl("resume")  # This fails without a pause, and with a note.
         driver.assert_whole(OLD)
+
+
+@pytest.fixture(name="old", scope="module")
+def cluster_that_keeps_its_version():
+    with UpgradeOnThePrimary() as driver:
+        driver.prepare()
+        yield driver
+
+
+@pytest.mark.long
+def test_a_waiting_node_does_not_join_a_try_with_another_version(old):
+    version = "15" if old.new == "14" else "14"
+    follower = old.command(old.other)
+    old.run_until_killed(old.first, {"PGBATONCTL_KILL_AT": "after:gather"})
+    first = old.command(old.first, "--to", version, "--bin-dir", programs_of(version),
+                        variables={"PGBATONCTL_KILL_AT": "after:gather"})
+    assert follower.read_until(r"(was given --to \d+|process \d+)") == f"was given --to {version}"
+    assert follower.finish()[0] == 1
+    first.process.send_signal(signal.SIGINT)
+    assert "is ready" not in first.finish()[1]
+    old.assert_whole(OLD)
+
+
+@pytest.mark.long
+def test_a_directory_that_appears_while_the_command_waits_is_left_alone(old):
+    first, directory = old.command(old.first), old.new_data(old.first)
+    assert first.read_until("(Run this on)"), first.said
+    directory.mkdir()
+    assert [status for status, _ in finish([first, old.command(old.other)])] == [1, 1]
+    assert "exists already" in first.said
+    directory.rmdir()
+
+
+@pytest.mark.long
+def test_the_check_finds_a_password_file_that_a_replica_would_lack(old):
+    node = old.lab.nodes[old.other]
+    before, file = node.settings_file.read_text(), node.data / "secret"
+    settings = yaml.safe_load(before)
+    user = settings["postgresql"]["authentication"]["superuser"]
+    file.write_text(user.pop("password"))
+    own_by_postgres(file)
+    user["password_file"] = str(file)
+    node.settings_file.write_text(yaml.safe_dump(settings))
+    status, said = old.command(old.other, "--check").finish()
+    node.settings_file.write_text(before)
+    assert status == 1 and "password_file" in said and "move that file out" in said, said
+    assert file.exists() and not list(node.data.parent.glob(f"data-{old.new}*"))
 
 
 def serve_without_tls(server, heard):
