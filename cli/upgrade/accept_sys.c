@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/assert.h"
 #include "base/file_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/upgrade/dirs_sys.h"
@@ -74,14 +73,12 @@ static enum status leave_out(
     const struct upgrade *upgrade, const struct unknown *unknown, struct err *err)
 {
     char dir[UPGRADE_PATH_SIZE];
-    char *text = NULL;
-    char *changed;
+    static char text[CONF_BYTES + 1];
+    static char changed[2 * CONF_BYTES];
     struct stat info;
     struct text out;
-    enum status status;
 
-    (void)snprintf(
-        dir, sizeof dir, "%.*s", (int)(strrchr(unknown->file, '/') - unknown->file), unknown->file);
+    dirs_find_parent(unknown->file, dir);
     if (!dirs_lies_in(dir, upgrade->new_data) && !dirs_lies_in(dir, upgrade->new_config)) {
         return ERR(
             err, INVALID,
@@ -89,23 +86,18 @@ static enum status leave_out(
             "there",
             upgrade->to, unknown->name, unknown->file, unknown->line);
     }
-    status = file_read_alloc(unknown->file, CONF_BYTES, &text, NULL, err);
-    if (status != STATUS_OK) {
-        return status;
+    if (file_read(unknown->file, text, sizeof text, NULL, err) != STATUS_OK) {
+        return err->status;
     }
-    changed = malloc(2 * CONF_BYTES);
-    ASSERT(changed != NULL);
-    text_init(&out, changed, 2 * CONF_BYTES);
-    status =
-        settings_comment_out(text, unknown->line, &out) && stat(unknown->file, &info) == 0
-            ? file_replace(unknown->file, changed, out.length, (info.st_mode & 0777) | 0600, err)
-            : ERR(err, INVALID,
-                  "PostgreSQL %u has no parameter %s, and line %u of the copy \"%s\" could not be "
-                  "commented out: remove the parameter from the configuration of the old version",
-                  upgrade->to, unknown->name, unknown->line, unknown->file);
-    free(changed);
-    free(text);
-    return status;
+    text_init(&out, changed, sizeof changed);
+    return settings_comment_out(text, unknown->line, &out) && stat(unknown->file, &info) == 0
+               ? file_replace(unknown->file, changed, out.length, (info.st_mode & 0777) | 0600, err)
+               : ERR(err, INVALID,
+                     "PostgreSQL %u has no parameter %s, and line %u of the copy \"%s\" could not "
+                     "be "
+                     "commented out: remove the parameter from the configuration of the old "
+                     "version",
+                     upgrade->to, unknown->name, unknown->line, unknown->file);
 }
 
 static enum status leave_out_unknown(const struct upgrade *upgrade, bool tells, struct err *err)
@@ -139,14 +131,12 @@ static enum status leave_out_unknown(const struct upgrade *upgrade, bool tells, 
 static enum status check_key(const struct upgrade *upgrade, const char *parameter, struct err *err)
 {
     char value[OUTPUT_SIZE];
-    char path[OUTPUT_SIZE + UPGRADE_FILE_SIZE];
+    const char *path;
 
     if (!ask(upgrade, parameter, value) || value[0] == '\0') {
         return STATUS_OK;
     }
-    (void)snprintf(
-        path, sizeof path, "%s%s%s", value[0] == '/' ? "" : upgrade->new_data,
-        value[0] == '/' ? "" : "/", value);
+    path = value[0] == '/' ? value : DIRS_PATH("%s/%s", upgrade->new_data, value);
     return access(path, R_OK) == 0
                ? STATUS_OK
                : ERR(err, INVALID,
@@ -157,15 +147,11 @@ static enum status check_key(const struct upgrade *upgrade, const char *paramete
 static bool has_library(const char *dir, const char *name)
 {
     static const char libdir[] = "$libdir/";
-    char path[2 * OUTPUT_SIZE + 8];
 
     name += text_starts_with(name, libdir) ? strlen(libdir) : 0;
-    (void)snprintf(path, sizeof path, "%s/%s.so", name[0] == '/' ? "" : dir, name);
-    if (file_exists(path)) {
-        return true;
-    }
-    path[strlen(path) - strlen(".so")] = '\0';
-    return file_exists(path);
+    dir = name[0] == '/' ? "" : dir;
+    return file_exists(DIRS_PATH("%s/%s.so", dir, name)) ||
+           file_exists(DIRS_PATH("%s/%s", dir, name));
 }
 
 /* False if we cannot tell. Then only the primary finds out what is missing, by a start. */
@@ -183,11 +169,13 @@ static bool find_libraries(const struct upgrade *upgrade, char dir[OUTPUT_SIZE])
 }
 
 enum status accept_libraries(
-    const struct upgrade *upgrade, const char *user, char *names, struct err *err)
+    const struct upgrade *upgrade, const char *user, const char *list, struct err *err)
 {
+    char names[OUTPUT_SIZE];
     char dir[OUTPUT_SIZE];
     char *rest = NULL;
 
+    text_copy_cut(names, sizeof names, list);
     if (names[0] == '\0' || !find_libraries(upgrade, dir)) {
         return STATUS_OK;
     }

@@ -17,9 +17,9 @@
 MUST_CHECK enum status accept_configuration(
     const struct upgrade *upgrade, bool tells, struct err *err);
 
-/* After that: INVALID if one of these libraries is missing. `names` has commas, and is cut up.
+/* After that: INVALID if one of these libraries is missing. `names` has commas.
  * `user` says in the message what needs them. */
 MUST_CHECK enum status accept_libraries(
-    const struct upgrade *upgrade, const char *user, char *names, struct err *err);
+    const struct upgrade *upgrade, const char *user, const char *names, struct err *err);
 
 #endif

@@ -80,7 +80,7 @@ static int undo(struct job *job)
             return CTL_FAILED;
         }
     } else if (job->is_back_already) {
-        if (upgrade_node_end_servers(&job->node) != CTL_OK) {
+        if (upgrade_node_do(&job->node, upgrade_end_servers) != CTL_OK) {
             return CTL_FAILED;
         }
         (void)printf("This node has its old version\n");

@@ -102,15 +102,32 @@ static const char *find_gone_on(const struct job *job)
     return NULL;
 }
 
+static bool is_whole(const struct job *job)
+{
+    return job->to != NULL && job->direction != NULL && job->node.config != NULL &&
+           member_find(job->node.cluster, job->first) != NULL;
+}
+
+/* Finds again what the journal does not keep. */
+static int find_again(struct job *job)
+{
+    struct err err;
+
+    if (job->meeting.from == NULL &&
+        meeting_add_members(&job->meeting, job->node.cluster, job->first, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    job->is_back_already = job_is_back(job) && !swap_is_done(job->node.settings);
+    return job->is_back_already
+               ? CTL_OK
+               : upgrade_node_find(job->to, job->bin_dir, job->data_dir, &job->node);
+}
+
 /* pg_upgrade cannot go on where it was killed, and the old version serves soonest. */
 static int go_on_as_first(struct job *job)
 {
     struct operation *operation = &job->operation;
-    struct err err;
 
-    if (meeting_add_members(&job->meeting, job->node.cluster, job->first, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
     if (operation_step(operation)->phase == OPERATION_FINAL || operation->had_worker) {
         return operation_go_on(operation);
     }
@@ -146,8 +163,7 @@ static int go_on(struct job *job, struct job *fresh)
     const char *gone_on;
     struct err err;
 
-    if (job->to == NULL || job->direction == NULL || job->node.config == NULL ||
-        member_find(job->node.cluster, job->first) == NULL) {
+    if (!is_whole(job)) {
         return ctl_error("\"%s\" is damaged, so go back with --back", job->operation.journal);
     }
     gone_on = find_gone_on(job);
@@ -170,7 +186,7 @@ static int go_on(struct job *job, struct job *fresh)
             "an upgrade to %s has begun on this node. Go on with it, or go back with --back",
             job->to);
     }
-    if (upgrade_node_find(job->to, job->bin_dir, job->data_dir, &job->node) != CTL_OK) {
+    if (find_again(job) != CTL_OK) {
         return CTL_FAILED;
     }
     if (job->meeting.from == NULL) {
@@ -189,10 +205,6 @@ static bool back_goes_on(const struct job *job, const struct job *fresh)
     const bool has_daemon = this_node_runs(job->node.store);
     struct err away;
 
-    if (job->to == NULL || job->node.config == NULL ||
-        member_find(job->node.cluster, job->first) == NULL) {
-        return false;
-    }
     if (job->meeting.from == NULL) {
         return fresh->meeting.from == NULL &&
                (job->operation.had_worker ? !has_daemon || !text_equal(step->name, "tell")
@@ -205,21 +217,6 @@ static bool back_goes_on(const struct job *job, const struct job *fresh)
     return fresh->meeting.from != NULL && text_equal(fresh->meeting.from, job->meeting.from) &&
            (job->operation.had_worker || step->phase == OPERATION_FINAL ||
             (job->how[0] != '\0' && away.status != STATUS_REFUSED));
-}
-
-static int go_on_back(struct job *job)
-{
-    struct err err;
-
-    if (job->meeting.from == NULL &&
-        meeting_add_members(&job->meeting, job->node.cluster, job->first, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    job->is_back_already = !swap_is_done(job->node.settings);
-    return job->is_back_already ||
-                   upgrade_node_find(job->to, job->bin_dir, job->data_dir, &job->node) == CTL_OK
-               ? watch_copy(job, operation_go_on(&job->operation))
-               : CTL_FAILED;
 }
 
 /* The way back also works without a journal, and then ends whatever else runs here. */
@@ -241,8 +238,10 @@ static int run(struct job *job, const char *name)
         status = is_same ? go_on(&earlier, job) : BEGIN_ANEW;
         return status == BEGIN_ANEW ? begin(job, name, false) : status;
     }
-    if (is_same && back_goes_on(&earlier, job)) {
-        return go_on_back(&earlier);
+    if (is_same && is_whole(&earlier) && back_goes_on(&earlier, job)) {
+        return find_again(&earlier) == CTL_OK
+                   ? watch_copy(&earlier, operation_go_on(&earlier.operation))
+                   : CTL_FAILED;
     }
     has_prepared = earlier.operation.is_recalled && !is_same && earlier.meeting.from == NULL &&
                    has_same_places(&earlier, job);

@@ -1,11 +1,6 @@
-/*
- * A fact is a line "KIND NAME\tVALUE". The kind is one letter.
- */
 #include "cli/upgrade/compare_sys.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -16,36 +11,56 @@
 #include "cli/upgrade/survey_sys.h"
 #include "pgctl/format/owned.h"
 
-#define DEFAULT 'd' /* A parameter that nobody has set. */
-#define CHOSEN  'c' /* One that somebody has set, and all other facts. */
-
-#define VALUE_SIZE 16384
-#define POLL_MS    200
-#define SLOTS_MS   5000 /* The daemon makes its slots when it serves. */
+#define FACTS_BYTES ((size_t)16 << 20)
+#define VALUE_SIZE  16384
+#define POLL_MS     200
+#define SLOTS_MS    5000 /* The daemon makes its slots when it serves. */
 
 /* The parameters that are left out are those of the version, of the session and of the role. */
 static const char facts_sql[] =
-    "SELECT kind, translate(name, E'\\n\\t', '  '), translate(value, E'\\n', ' ') FROM ("
-    " SELECT CASE WHEN source = 'default' AND context <> 'internal' THEN 'd' ELSE 'c' END,"
+    "SELECT source = 'default' AND context <> 'internal',"
     "  name, current_setting(name) FROM pg_settings"
     "  WHERE source NOT IN ('client', 'session') AND name !~ "
     "'^(primary_|promote_|recovery_target|transaction_)'"
     "  AND name <> 'synchronous_standby_names' AND (context <> 'internal' OR name IN"
     "  ('data_checksums', 'wal_segment_size', 'data_directory_mode', 'block_size'))"
-    " UNION ALL SELECT 'c', concat('database ', datname),"
+    " UNION ALL SELECT false, concat('database ', datname),"
     "  concat_ws(' ', pg_encoding_to_char(encoding), datcollate, datctype) FROM pg_database"
-    " UNION ALL SELECT 'c', concat('tablespace ', spcname), pg_tablespace_location(oid) FROM "
+    " UNION ALL SELECT false, concat('tablespace ', spcname), pg_tablespace_location(oid) FROM "
     "pg_tablespace"
-    " UNION ALL SELECT 'c', concat('slot ', slot_name), slot_type FROM pg_replication_slots WHERE "
+    " UNION ALL SELECT false, concat('slot ', slot_name), slot_type FROM pg_replication_slots "
+    "WHERE "
     "NOT temporary"
-    " UNION ALL SELECT 'c', concat('subscription ', subname), CASE WHEN subenabled THEN 'on' ELSE "
+    " UNION ALL SELECT false, concat('subscription ', subname), CASE WHEN subenabled THEN 'on' "
+    "ELSE "
     "'off' END"
-    "  FROM pg_subscription) AS t (kind, name, value) ORDER BY 2";
+    "  FROM pg_subscription ORDER BY 2";
+
+struct facts {
+    struct tree tree;
+    struct node *values;   /* A map of all facts. */
+    struct node *defaults; /* A map of the parameters that nobody has set. */
+    char memory[FACTS_BYTES];
+};
+
+/* Those of the old server. The processes of PostgreSQL's user share them, and root reads none. */
+static struct facts *before;
+
+void compare_init(void)
+{
+    before = mmap(NULL, sizeof *before, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    ASSERT(before != MAP_FAILED);
+}
+
+static void put(struct facts *facts, struct node *map, const char *name, const char *value)
+{
+    tree_put(&facts->tree, map, name, tree_string(&facts->tree, value == NULL ? "" : value));
+}
 
 /* Of the database's own entries only links count, which somebody has put there. */
 static enum status note_entry(const char *path, const char *name, void *context, struct err *err)
 {
-    char flat[256];
+    struct facts *facts = context;
     struct stat info;
     struct stat target;
 
@@ -56,185 +71,121 @@ static enum status note_entry(const char *path, const char *name, void *context,
          !S_ISLNK(info.st_mode))) {
         return STATUS_OK;
     }
-    text_copy_cut(flat, sizeof flat, name);
-    text_flatten(flat);
-    if (S_ISLNK(info.st_mode) && stat(path, &target) == 0) {
-        (void)fprintf(
-            context, "%c file %s\ta link to the volume %u:%u\n", CHOSEN, flat, major(target.st_dev),
-            minor(target.st_dev));
-    } else {
-        (void)fprintf(
-            context, "%c file %s\t%s\n", CHOSEN, flat,
-            S_ISDIR(info.st_mode) ? "a directory" : "a file");
-    }
+    put(facts, facts->values, DIRS_PATH("file %s", name),
+        S_ISLNK(info.st_mode) && stat(path, &target) == 0
+            ? DIRS_PATH("a link to the volume %u:%u", major(target.st_dev), minor(target.st_dev))
+        : S_ISDIR(info.st_mode) ? "a directory"
+                                : "a file");
     return STATUS_OK;
 }
 
-static enum status note(const struct upgrade *upgrade, bool is_new, FILE *out, struct err *err)
+static enum status note(
+    const struct upgrade *upgrade, bool is_new, struct facts *facts, struct err *err)
 {
+    const struct server_login login = {.database = "template1", .shows_settings = true};
+    const char *data = is_new ? upgrade->new_data : upgrade->old_data;
     struct query *query = NULL;
-    struct server server;
-    enum status status = survey_find(upgrade, is_new, &server, err);
+    const enum status status = survey_query(upgrade, is_new, login, facts_sql, &query, err);
 
-    server.shows_settings = true;
-    status =
-        status != STATUS_OK ? status : survey_ask(&server, "template1", facts_sql, &query, err);
-    (void)fputc('\n', out);
+    tree_init(&facts->tree, facts->memory, sizeof facts->memory);
+    facts->values = tree_map(&facts->tree);
+    facts->defaults = tree_map(&facts->tree);
     for (uint32_t i = 0; status == STATUS_OK && i < query_row_count(query); i++) {
-        const char *value = query_value(query, i, 2);
-
-        (void)fprintf(
-            out, "%s %s\t%s\n", query_value(query, i, 0), query_value(query, i, 1),
-            value == NULL ? "" : value);
+        put(facts, facts->values, query_value(query, i, 1), query_value(query, i, 2));
+        if (text_equal(query_value(query, i, 0), "t")) {
+            put(facts, facts->defaults, query_value(query, i, 1), "");
+        }
     }
     query_close(query);
-    if (status == STATUS_OK) {
-        status = dirs_each(is_new ? upgrade->new_data : upgrade->old_data, note_entry, out, err);
-    }
-    return status != STATUS_OK || (fflush(out) == 0 && ferror(out) == 0)
-               ? status
-               : ERR(err, IO, "could not note the facts of the server: %s", strerror(errno));
+    return status == STATUS_OK ? dirs_each(data, note_entry, facts, err) : status;
 }
 
-enum status compare_note(const struct upgrade *upgrade, FILE *notes, struct err *err)
+enum status compare_note(const struct upgrade *upgrade, struct err *err)
 {
-    return note(upgrade, false, notes, err);
+    return note(upgrade, false, before, err);
 }
 
 /* --- Differences --- */
 
-struct fact {
-    char kind;
-    char name[320];
-    char value[VALUE_SIZE];
-};
-
-/* `line` begins with the line feed before it. Returns the next one; NULL: there was no fact. */
-static const char *read_fact(const char *line, struct fact *fact)
+static bool lacks_slot(const struct facts *after)
 {
-    const char *tab = strchr(line, '\t');
-    const char *end = tab == NULL ? NULL : strchr(tab, '\n');
-
-    if (end != NULL) {
-        fact->kind = line[1];
-        (void)snprintf(fact->name, sizeof fact->name, "%.*s", (int)(tab - &line[3]), &line[3]);
-        (void)snprintf(fact->value, sizeof fact->value, "%.*s", (int)(end - tab - 1), tab + 1);
-    }
-    return end;
-}
-
-static bool find_fact(const char *facts, const char *name, struct fact *fact)
-{
-    while ((facts = read_fact(facts, fact)) != NULL) {
-        if (text_equal(fact->name, name)) {
+    for (const struct node *old = before->values->first; old != NULL; old = old->next) {
+        if (text_starts_with(old->key, "slot ") && tree_child(after->values, old->key) == NULL) {
             return true;
         }
     }
     return false;
 }
 
-static bool lacks_slot(const char *before, const char *after)
-{
-    struct fact old;
-    struct fact now;
-
-    while ((before = read_fact(before, &old)) != NULL) {
-        if (text_starts_with(old.name, "slot ") && !find_fact(after, old.name, &now)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void print_line(const char *name, const char *before, const char *after)
+static void print_line(const char *name, const char *old, const char *now)
 {
     char line[2 * VALUE_SIZE + 512];
 
     (void)snprintf(
-        line, sizeof line, "  %s: %s -> %s", name, before[0] == '\0' ? "''" : before,
-        after[0] == '\0' ? "''" : after);
+        line, sizeof line, "  %s: %s -> %s", name, old[0] == '\0' ? "''" : old,
+        now[0] == '\0' ? "''" : now);
     text_flatten(line);
     (void)puts(line);
 }
 
 /* Prints either the differences in what people have chosen, or the new defaults. */
-static uint32_t tell(
-    const struct upgrade *upgrade, const char *before, const char *after, bool of_defaults)
+static uint32_t tell(const struct upgrade *upgrade, const struct facts *after, bool of_defaults)
 {
     char expected[VALUE_SIZE];
     struct moves moves;
-    struct fact old;
-    struct fact now;
     uint32_t count = 0;
 
     dirs_moves(upgrade, false, &moves);
-    while ((before = read_fact(before, &old)) != NULL) {
-        const bool is_there = find_fact(after, old.name, &now);
-        const bool is_default = old.kind == DEFAULT && (!is_there || now.kind == DEFAULT);
+    for (const struct node *old = before->values->first; old != NULL; old = old->next) {
+        const char *now = node_text(tree_child(after->values, old->key));
+        const bool is_default = tree_child(before->defaults, old->key) != NULL &&
+                                (now == NULL || tree_child(after->defaults, old->key) != NULL);
         struct text text;
 
         text_init(&text, expected, sizeof expected);
-        moves_apply(&moves, old.value, &text);
-        if (is_default != of_defaults ||
-            (is_there ? text_equal(expected, now.value) : is_default)) {
+        moves_apply(&moves, old->text, &text);
+        if (is_default != of_defaults || (now != NULL ? text_equal(expected, now) : is_default)) {
             continue;
         }
         if (count++ == 0) {
             (void)puts(
                 of_defaults ? "The new version has other defaults:" : "This differs from before:");
         }
-        if (is_there && text_equal(old.value, now.value)) {
+        if (now != NULL && text_equal(old->text, now)) {
             print_line(
-                old.name, old.value,
+                old->key, old->text,
                 "unchanged, but it names a path of the old version; correct it before --done");
         } else {
-            print_line(old.name, old.value, is_there ? now.value : "gone");
+            print_line(old->key, old->text, now != NULL ? now : "gone");
         }
     }
     return count;
 }
 
-static enum status read_new(const struct upgrade *upgrade, char **facts, struct err *err)
+enum status compare_tell(const struct upgrade *upgrade, struct err *err)
 {
-    size_t size = 0;
-    FILE *out;
-    enum status status;
-
-    free(*facts);
-    out = open_memstream(facts, &size);
-    ASSERT(out != NULL);
-    status = note(upgrade, true, out, err);
-    if (fclose(out) != 0) {
-        UNREACHABLE(); /* There is no memory left. */
-    }
-    return status;
-}
-
-enum status compare_tell(const struct upgrade *upgrade, FILE *notes, struct err *err)
-{
+    static struct facts after;
     struct await await = await_begin(NULL, SLOTS_MS, POLL_MS);
-    char *before = NULL;
-    char *after = NULL;
-    size_t size = 0;
-    enum status status;
+    const char *script = DIRS_PATH("%s/../update_extensions.sql", upgrade->new_data);
 
-    if (fseek(notes, 0, SEEK_SET) != 0 || getdelim(&before, &size, '\0', notes) <= 0) {
-        free(before);
-        return ERR(
-            err, IO,
-            "the temporary file with the settings of the old server cannot be read; compare them "
-            "yourself");
+    (void)printf("It has its files in ");
+    dirs_print_new(upgrade, stdout);
+    (void)printf("\n");
+    if (file_exists(script)) {
+        (void)printf("Extensions keep their versions. This script updates them: %s\n", script);
     }
     do {
-        status = read_new(upgrade, &after, err);
-    } while (status == STATUS_OK && lacks_slot(before, after) && await_more(&await));
-    if (status == STATUS_OK) {
-        if (tell(upgrade, before, after, false) == 0) {
-            (void)puts("Settings, files and volumes are as before");
+        if (note(upgrade, true, &after, err) != STATUS_OK) {
+            err_add_context(err, "the upgrade is done, but its result cannot be compared");
+            return err->status;
         }
-        (void)tell(upgrade, before, after, true);
+    } while (lacks_slot(&after) && await_more(&await));
+    if (tree_full(&before->tree) || tree_full(&after.tree)) {
+        return ERR(err, FULL, "the upgrade is done, but has too many databases for a comparison");
     }
-    free(before);
-    free(after);
-    return status;
+    if (tell(upgrade, &after, false) == 0) {
+        (void)puts("Settings, files and volumes are as before");
+    }
+    (void)tell(upgrade, &after, true);
+    return STATUS_OK;
 }

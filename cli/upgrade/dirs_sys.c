@@ -13,35 +13,22 @@
 
 /* --- Paths --- */
 
-static bool is_on_volume_of(const char *fresh, const char *old)
+/* With `needs_owner` the owner of `old` must also have the directory above `fresh`. */
+static bool is_on_volume_of(const char *fresh, const char *old, bool needs_owner)
 {
     char existing[UPGRADE_PATH_SIZE];
     struct stat above;
     struct stat info;
 
     dirs_find_existing(fresh, existing);
-    return stat(old, &info) != 0 || (stat(existing, &above) == 0 && above.st_dev == info.st_dev);
-}
-
-/* Root asks this for the owner of `old`. */
-static bool fits_beside(const char *fresh, const char *old)
-{
-    char existing[UPGRADE_PATH_SIZE];
-    struct stat above;
-    struct stat info;
-
-    dirs_find_existing(fresh, existing);
-    return stat(old, &info) != 0 || (is_on_volume_of(fresh, old) && stat(existing, &above) == 0 &&
-                                     above.st_uid == info.st_uid);
+    return stat(old, &info) != 0 || (stat(existing, &above) == 0 && above.st_dev == info.st_dev &&
+                                     (!needs_owner || above.st_uid == info.st_uid));
 }
 
 /* Where the path names the old version, as in /var/lib/postgresql/15/demo; NULL: nowhere. */
 static const char *find_version(const struct upgrade *upgrade, const char *path)
 {
-    char version[16];
-
-    (void)snprintf(version, sizeof version, "/%u/", upgrade->from);
-    return strstr(path, version);
+    return strstr(path, DIRS_PATH("/%u/", upgrade->from));
 }
 
 /* Without a directory of that version in the path, the version is added to its end. */
@@ -65,10 +52,10 @@ static void name_new_data(struct upgrade *upgrade)
 
     dirs_resolve(upgrade->old_data, real);
     name_new(upgrade, upgrade->old_data, upgrade->new_data);
-    if (!is_on_volume_of(upgrade->new_data, real)) {
+    if (!is_on_volume_of(upgrade->new_data, real, false)) {
         name_new(upgrade, real, upgrade->new_data);
     }
-    if (!is_on_volume_of(upgrade->new_data, real)) {
+    if (!is_on_volume_of(upgrade->new_data, real, false)) {
         (void)snprintf(upgrade->new_data, UPGRADE_PATH_SIZE, "%.1000s-%u", real, upgrade->to);
     }
 }
@@ -84,7 +71,7 @@ static void name_new_wal(
         return;
     }
     name_new(upgrade, old, fresh);
-    if (earlier != NULL || !fits_beside(fresh, old)) {
+    if (earlier != NULL || !is_on_volume_of(fresh, old, true)) {
         (void)snprintf(
             fresh, UPGRADE_PATH_SIZE, "%.*s/" OWNED_WAL_PREFIX "%u", length, old, upgrade->to);
     }
@@ -271,7 +258,7 @@ static enum status check_data(const struct upgrade *upgrade, struct err *err)
             err, INVALID, "\"%s\" exists already; remove it, or name another directory: --data-dir",
             upgrade->new_data);
     }
-    if (!is_on_volume_of(upgrade->new_data, upgrade->old_data) ||
+    if (!is_on_volume_of(upgrade->new_data, upgrade->old_data, false) ||
         dirs_lies_in(existing, upgrade->old_data)) {
         return ERR(
             err, INVALID,
@@ -361,7 +348,8 @@ enum status dirs_remove_new(const struct upgrade *upgrade, struct err *err)
     status = status != STATUS_OK
                  ? status
                  : file_remove_tree(DIRS_PATH("%s" OWNED_STASH_ENDING, upgrade->new_data), err);
-    return status != STATUS_OK ? status : file_remove_tree(upgrade->new_data, err);
+    status = status != STATUS_OK ? status : file_remove_tree(upgrade->new_data, err);
+    return status != STATUS_OK ? status : file_remove_tree(UPGRADE_REST(upgrade), err);
 }
 
 /* The data directory comes last, because its links say where the rest is. */
@@ -396,6 +384,7 @@ enum status dirs_remove_old(const struct upgrade *upgrade, struct err *err)
     status = status != STATUS_OK ? status : dirs_empty_old(upgrade, err);
     status = status != STATUS_OK ? status : remove_dir(upgrade->old_wal, err);
     status = status != STATUS_OK ? status : remove_dir(old, err);
+    status = status != STATUS_OK ? status : file_remove_tree(UPGRADE_REST(upgrade), err);
     /* It may have been a link to that directory. */
     return status != STATUS_OK || file_exists(upgrade->old_data)
                ? status

@@ -16,6 +16,8 @@
 #include "cli/upgrade/upgrade.h"
 #include "conf/conf.h"
 
+#define UPGRADE_REST(upgrade) DIRS_PATH("%s.rest", (upgrade)->new_data) /* See reuse_sys.h. */
+
 /*
  * Finds the old directories, and names the new ones that `upgrade` does not have yet. `basebackup`
  * are the options of that method, or NULL.

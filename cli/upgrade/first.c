@@ -10,6 +10,7 @@
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
 #include "cli/rolling.h"
+#include "cli/upgrade/compare_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/job.h"
 #include "cli/upgrade/reuse_sys.h"
@@ -56,14 +57,14 @@ static int remove_new(void *argument)
 {
     struct job *job = argument;
 
-    return job->keeps_logs ? CTL_OK : upgrade_node_remove(&job->node);
+    return job->node.has_logs ? CTL_OK : upgrade_node_do(&job->node, dirs_remove_new);
 }
 
 /* No directory stays while the command waits for people, because no journal would know of it. */
 static int prepare(void *argument)
 {
     struct job *job = argument;
-    const int status = upgrade_node_prepare(&job->node, &job->keeps_logs);
+    const int status = upgrade_node_prepare(&job->node);
 
     return remove_new(job) == CTL_OK ? status : CTL_FAILED;
 }
@@ -216,7 +217,7 @@ static int run_pg_upgrade(void *argument)
     job->stopped_ms = clock_boot_ms();
     job_say_what_helps(job);
     (void)printf("Stopping PostgreSQL and running pg_upgrade --link\n");
-    return upgrade_node_run(&job->node, &job->can_reuse, &job->keeps_logs);
+    return upgrade_node_run(&job->node, &job->can_reuse);
 }
 
 static int undo_pg_upgrade(void *argument)
@@ -340,7 +341,7 @@ static int sum_up(void *argument)
         (void)printf(
             "PostgreSQL %s serves. Nobody could write for %.0f s\n", job->to,
             (double)(clock_boot_ms() - job->stopped_ms) / 1000);
-        (void)upgrade_node_compare(&job->node); /* It says what fails, and the upgrade is done. */
+        (void)upgrade_node_do(&job->node, compare_tell); /* A failure is only told. */
     }
     (void)printf(
         "Now run on this node: vacuumdb --all --analyze-in-stages\n"

@@ -46,7 +46,6 @@ struct job {
     char how[JOB_WORD_SIZE];   /* On another node: what it was told last. */
     const char *keeper;        /* The replica whose old data are the way back, or NULL. */
     bool can_reuse;            /* Replicas can keep their tables. */
-    bool keeps_logs;           /* pg_upgrade has failed, so the new directories stay. */
     bool is_back_already;      /* An earlier run has given this node its old settings again. */
     uint64_t stopped_ms;       /* When this run has stopped the primary; 0: it has not. */
 };

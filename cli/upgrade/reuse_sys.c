@@ -6,8 +6,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <inttypes.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,18 +45,6 @@ static enum status run_controldata(
                : ERR(err, IO, "%s %s failed: %s", program, data, output);
 }
 
-static enum status run_tar(const char *const argv[], struct err *err)
-{
-    char output[1024];
-    struct text text;
-
-    text_init(&text, output, sizeof output);
-    if (run_process(&(struct run){.argv = argv, .output = &text}, err) == 0) {
-        return STATUS_OK;
-    }
-    return text.length == 0 ? err->status : ERR(err, IO, "tar failed: %s", output);
-}
-
 static enum status keep_controldata(
     const char *programs, const char *data, const struct upgrade *upgrade, const char *name,
     struct err *err)
@@ -69,15 +57,22 @@ static enum status keep_controldata(
                : status;
 }
 
+static enum status read_kept(
+    const char *data, const char *name, struct controldata *control, struct err *err)
+{
+    char text[CONTROL_BYTES];
+    const enum status status = file_read(REST(data, name), text, sizeof text, NULL, err);
+
+    return status == STATUS_OK ? controldata_parse(text, control, err) : status;
+}
+
 /* --- On the node of the primary --- */
 
 enum status reuse_begin(const struct upgrade *upgrade, struct err *err)
 {
-    enum status status = reuse_remove(upgrade, err);
+    enum status status = file_remove_tree(UPGRADE_REST(upgrade), err);
 
-    status = status == STATUS_OK
-                 ? file_make_dirs(DIRS_PATH("%s.rest", upgrade->new_data), 0700, err)
-                 : status;
+    status = status == STATUS_OK ? file_make_dirs(UPGRADE_REST(upgrade), 0700, err) : status;
     return status == STATUS_OK
                ? keep_controldata(
                      upgrade->old_programs, upgrade->old_data, upgrade, OLD_CONTROL, err)
@@ -86,20 +81,17 @@ enum status reuse_begin(const struct upgrade *upgrade, struct err *err)
 
 struct pg_position reuse_old_checkpoint(const struct upgrade *upgrade)
 {
-    char text[CONTROL_BYTES];
     struct controldata control;
     struct err err;
 
-    return file_read(REST(upgrade->new_data, OLD_CONTROL), text, sizeof text, NULL, &err) ==
-                       STATUS_OK &&
-                   controldata_parse(text, &control, &err) == STATUS_OK
+    return read_kept(upgrade->new_data, OLD_CONTROL, &control, &err) == STATUS_OK
                ? (struct pg_position){.timeline = control.timeline, .lsn = control.checkpoint_lsn}
                : (struct pg_position){.lsn = 0};
 }
 
 bool reuse_has_begun(const struct upgrade *upgrade)
 {
-    return file_exists(DIRS_PATH("%s.rest", upgrade->new_data));
+    return file_exists(UPGRADE_REST(upgrade));
 }
 
 /* A server changes its control file when it starts. */
@@ -115,33 +107,17 @@ bool reuse_is_fresh(const struct upgrade *upgrade)
            text_equal(kept, now);
 }
 
-enum status reuse_remove(const struct upgrade *upgrade, struct err *err)
-{
-    return file_remove_tree(DIRS_PATH("%s.rest", upgrade->new_data), err);
-}
-
 struct file {
     ino_t inode;
-    char *path; /* Below the data directory. */
+    char path[]; /* Below the data directory. */
 };
 
-struct files {
-    struct file *items;
-    size_t count;
-    size_t size;
+struct lists {
+    const struct upgrade *upgrade;
+    void *old; /* For tsearch(): the old files that have a second name. */
+    FILE *links;
+    FILE *names;
 };
-
-static void add_file(struct files *files, ino_t inode, const char *path)
-{
-    if (files->count == files->size) {
-        files->size = files->size == 0 ? 1024 : 2 * files->size;
-        files->items = realloc(files->items, files->size * sizeof *files->items);
-        ASSERT(files->items != NULL);
-    }
-    files->items[files->count] = (struct file){.inode = inode, .path = strdup(path)};
-    ASSERT(files->items[files->count].path != NULL);
-    files->count++;
-}
 
 static int compare_files(const void *a, const void *b)
 {
@@ -151,79 +127,57 @@ static int compare_files(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-static enum status open_tree(const char *data, FTS **tree, struct err *err)
+static enum status list_old(const char *path, const char *name, void *context, struct err *err)
 {
-    char *path = strdup(data);
-    char *const paths[] = {path, NULL};
+    struct lists *lists = context;
+    const char *below = path + strlen(lists->upgrade->old_data) + 1;
+    struct stat info;
 
-    ASSERT(path != NULL);
-    *tree = fts_open(paths, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
-    free(path);
-    return *tree != NULL ? STATUS_OK : ERR(err, IO, "could not read \"%s\"", data);
-}
+    (void)name;
+    if (lstat(path, &info) != 0 || access(path, R_OK) != 0) {
+        return STATUS_OK; /* Such as lost+found. A file that the list lacks goes into the archive.
+                           */
+    }
+    if (S_ISREG(info.st_mode) && info.st_nlink > 1) {
+        struct file *file = malloc(sizeof *file + strlen(below) + 1);
+        struct file **found;
 
-static enum status list_old(const char *data, struct files *files, struct err *err)
-{
-    FTS *tree = NULL;
-    enum status status = open_tree(data, &tree, err);
-
-    for (FTSENT *at = NULL; status == STATUS_OK && (at = fts_read(tree)) != NULL;) {
-        if (at->fts_info == FTS_F && at->fts_statp->st_nlink > 1) {
-            add_file(files, at->fts_statp->st_ino, at->fts_path + strlen(data) + 1);
+        ASSERT(file != NULL);
+        file->inode = info.st_ino;
+        memcpy(file->path, below, strlen(below) + 1);
+        found = tsearch(file, &lists->old, compare_files);
+        if (found == NULL || *found != file) {
+            free(file);
         }
     }
-    if (tree != NULL) {
-        (void)fts_close(tree);
-    }
-    if (files->count > 0) {
-        qsort(files->items, files->count, sizeof *files->items, compare_files);
-    }
-    return status;
+    return S_ISDIR(info.st_mode) ? dirs_each(path, list_old, lists, err) : STATUS_OK;
 }
 
 /* Writes each name into one of the two lists. */
-static enum status part_new(
-    const char *data, const struct files *old, FILE *links, FILE *names, struct err *err)
+static enum status part_new(const char *path, const char *name, void *context, struct err *err)
 {
-    FTS *tree = NULL;
-    enum status status = open_tree(data, &tree, err);
+    struct lists *lists = context;
+    const char *below = path + strlen(lists->upgrade->new_data) + 1;
+    struct file *const *found;
+    struct stat info;
 
-    for (FTSENT *at = NULL; status == STATUS_OK && (at = fts_read(tree)) != NULL;) {
-        const struct file key = {.inode = at->fts_statp->st_ino};
-        const struct file *found = NULL;
-
-        if (at->fts_info == FTS_DNR || at->fts_info == FTS_ERR || at->fts_info == FTS_NS) {
-            status = ERR(err, IO, "could not read \"%s\"", at->fts_path);
-            break;
-        }
-        if (at->fts_level == 0 || at->fts_info == FTS_DP) {
-            continue;
-        }
-        if (text_equal(at->fts_name, "pg_upgrade_output.d")) { /* Logs. */
-            (void)fts_set(tree, at, FTS_SKIP);
-            continue;
-        }
-        if (at->fts_info == FTS_SL && at->fts_level == 1 && text_equal(at->fts_name, "pg_wal")) {
-            (void)fts_set(tree, at, FTS_FOLLOW); /* Each replica has its own place for it. */
-            continue;
-        }
-        if (at->fts_info == FTS_SL) { /* What it leads to has files of both versions. */
-            status = ERR(err, REFUSED, "there are tablespaces");
-            break;
-        }
-        if (at->fts_info == FTS_F && at->fts_statp->st_nlink > 1 && old->count > 0) {
-            found = bsearch(&key, old->items, old->count, sizeof key, compare_files);
-        }
-        if (found != NULL) {
-            (void)fprintf(links, "%s\t%s\n", found->path, at->fts_path + strlen(data) + 1);
-        } else {
-            (void)fprintf(names, "%s%c", at->fts_path + strlen(data) + 1, '\0');
-        }
+    if (text_equal(name, "pg_upgrade_output.d")) { /* Logs. */
+        return STATUS_OK;
     }
-    if (tree != NULL) {
-        (void)fts_close(tree);
+    /* Each replica has its own place for the WAL, so that link counts as a directory. */
+    if ((text_equal(below, "pg_wal") ? stat(path, &info) : lstat(path, &info)) != 0) {
+        return ERR(err, IO, "could not read \"%s\"", path);
     }
-    return status;
+    if (S_ISLNK(info.st_mode)) { /* What it leads to has files of both versions. */
+        return ERR(err, REFUSED, "there are tablespaces");
+    }
+    found = tfind(&(struct file){.inode = info.st_ino}, &lists->old, compare_files);
+    if (found != NULL && S_ISREG(info.st_mode) && info.st_nlink > 1) {
+        (void)fprintf(lists->links, "%s\t%s\n", (*found)->path, below);
+    } else {
+        (void)fprintf(lists->names, "%s%c", below, '\0');
+    }
+    return S_ISDIR(info.st_mode) ? dirs_each(path, part_new, lists, err) : STATUS_OK;
 }
 
 /* 1 if something is missing in the file. */
@@ -237,23 +191,20 @@ static int close_list(FILE *file)
 static enum status write_lists(
     const struct upgrade *upgrade, const char *links_path, const char *names_path, struct err *err)
 {
-    struct files old = {.count = 0};
     FILE *links = fopen(links_path, "we");
     FILE *names = fopen(names_path, "we");
+    struct lists lists = {.upgrade = upgrade, .links = links, .names = names};
     enum status status = links == NULL || names == NULL
                              ? ERR(err, IO, "could not write \"%s\"", links_path)
-                             : list_old(upgrade->old_data, &old, err);
+                             : dirs_each(upgrade->old_data, list_old, &lists, err);
 
     if (status == STATUS_OK) {
-        status = part_new(upgrade->new_data, &old, links, names, err);
+        status = dirs_each(upgrade->new_data, part_new, &lists, err);
     }
     if (close_list(links) + close_list(names) > 0 && status == STATUS_OK) {
         status = ERR(err, IO, "could not write \"%s\": %s", links_path, strerror(errno));
     }
-    for (size_t i = 0; i < old.count; i++) {
-        free(old.items[i].path);
-    }
-    free(old.items);
+    tdestroy(lists.old, free);
     return status;
 }
 
@@ -283,7 +234,7 @@ enum status reuse_keep(const struct upgrade *upgrade, struct err *err)
     status = keep_controldata(upgrade->new_programs, upgrade->new_data, upgrade, NEW_CONTROL, err);
     status = status != STATUS_OK ? status : write_lists(upgrade, links, names, err);
     if (status == STATUS_OK) {
-        status = run_tar(
+        status = upgrade_run_program(
             (const char *const[]){
                 "tar", "--create", "--file", archive, "--directory", upgrade->new_data,
                 "--no-recursion", "--dereference", "--null", "--files-from", names, NULL},
@@ -354,18 +305,6 @@ static enum status fetch(struct query *query, const char *name, const char *data
     return status;
 }
 
-static enum status fetch_controldata(
-    struct query *query, const char *name, const char *data, struct controldata *control,
-    struct err *err)
-{
-    char text[CONTROL_BYTES];
-    enum status status = fetch(query, name, data, err);
-
-    status =
-        status == STATUS_OK ? file_read(REST(data, name), text, sizeof text, NULL, err) : status;
-    return status == STATUS_OK ? controldata_parse(text, control, err) : status;
-}
-
 /* The daemon goes on with its next replica method. */
 #define MUST_COPY ", so the daemon copies everything to this replica with pg_basebackup"
 
@@ -377,17 +316,17 @@ static enum status compare(struct query *query, const struct upgrade *upgrade, s
     struct controldata primary;
     struct controldata own;
     struct controldata upgraded;
-    enum status status = fetch_controldata(query, OLD_CONTROL, new_data, &primary, err);
+    enum status status;
 
-    status = status != STATUS_OK ? status
-                                 : fetch_controldata(query, NEW_CONTROL, new_data, &upgraded, err);
     if (upgrade->old_programs[0] == '\0') {
         return ERR(err, NOT_FOUND, "the programs of the old version are missing");
     }
-    status = status != STATUS_OK ? status
-                                 : server_read_control(upgrade->old_programs, old_data, &own, err);
-    if (status != STATUS_OK) {
-        return status;
+    if (fetch(query, OLD_CONTROL, new_data, err) != STATUS_OK ||
+        fetch(query, NEW_CONTROL, new_data, err) != STATUS_OK ||
+        read_kept(new_data, OLD_CONTROL, &primary, err) != STATUS_OK ||
+        read_kept(new_data, NEW_CONTROL, &upgraded, err) != STATUS_OK ||
+        server_read_control(upgrade->old_programs, old_data, &own, err) != STATUS_OK) {
+        return err->status;
     }
     if (!controldata_has_all(&own, &primary)) {
         return ERR(
@@ -413,9 +352,8 @@ static bool may_be_missing(const char *path)
 {
     const char *name = strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
     const size_t digits = strspn(name, "0123456789");
-    char init[PATH_SIZE];
+    const char *init = DIRS_PATH("%.*s_init", (int)((size_t)(name - path) + digits), path);
 
-    (void)snprintf(init, sizeof init, "%.*s_init", (int)((size_t)(name - path) + digits), path);
     return text_starts_with(name + digits, "_fsm") || text_starts_with(name + digits, "_vm") ||
            file_exists(init);
 }
@@ -452,17 +390,6 @@ static enum status make_links(
     return status;
 }
 
-/* Nobody may start the old version with files that the new one changes, or link them a second time.
- * A second name and then file_remove() put this on the disk before the first link. */
-static enum status take_control_away(const char *data, struct err *err)
-{
-    const char *control = DIRS_PATH("%s/global/pg_control", data);
-
-    return link(control, DIRS_PATH("%s/global/pg_control.old", data)) == 0
-               ? file_remove(control, err)
-               : ERR(err, IO, "could not link \"%s\": %s", control, strerror(errno));
-}
-
 static enum status make_dirs(const struct upgrade *upgrade, struct err *err)
 {
     enum status status = dirs_make(upgrade->new_data, upgrade->old_data, err);
@@ -488,7 +415,7 @@ static enum status fill(struct query *query, const struct upgrade *upgrade, stru
     status = status != STATUS_OK ? status : fetch(query, LINKS, new_data, err);
     status = status != STATUS_OK ? status : make_dirs(upgrade, err);
     if (status == STATUS_OK) {
-        status = run_tar(
+        status = upgrade_run_program(
             (const char *const[]){
                 "tar", "--extract", "--keep-directory-symlink", "--file", archive, "--directory",
                 new_data, NULL},
@@ -497,7 +424,11 @@ static enum status fill(struct query *query, const struct upgrade *upgrade, stru
     if (status != STATUS_OK) {
         return status;
     }
-    status = take_control_away(old_data, err);
+    /* Nobody may start the old version with files that the new one changes, or link them a second
+     * time. */
+    status = file_rename(
+        DIRS_PATH("%s/global/pg_control", old_data),
+        DIRS_PATH("%s/global/pg_control.old", old_data), err);
     if (status == STATUS_OK) {
         status = make_links(REST(new_data, LINKS), old_data, new_data, err);
         if (status != STATUS_OK && upgrade_undo(upgrade, &ignored) != STATUS_OK) {
@@ -510,7 +441,7 @@ static enum status fill(struct query *query, const struct upgrade *upgrade, stru
 enum status reuse_take(
     const struct server_login *primary, const struct upgrade *upgrade, struct err *err)
 {
-    const char *dir = DIRS_PATH("%s.rest", upgrade->new_data);
+    const char *dir = UPGRADE_REST(upgrade);
     struct query *query = NULL;
     struct err ignored;
     enum status status;

@@ -29,14 +29,12 @@ struct pg_position reuse_old_checkpoint(const struct upgrade *upgrade);
 /* Keeps the rest, when pg_upgrade is done. */
 MUST_CHECK enum status reuse_keep(const struct upgrade *upgrade, struct err *err);
 
-/* True from reuse_begin() until reuse_remove(). So the new directory is of this upgrade. */
+/* True from reuse_begin() until either version is removed. So the new directory is of this upgrade.
+ */
 bool reuse_has_begun(const struct upgrade *upgrade);
 
 /* True if no server has started in the new directory since reuse_keep(). */
 bool reuse_is_fresh(const struct upgrade *upgrade);
-
-/* Removes it. */
-MUST_CHECK enum status reuse_remove(const struct upgrade *upgrade, struct err *err);
 
 /* The command with which the daemon of a replica makes its new directory. `settings` is its file.
  */

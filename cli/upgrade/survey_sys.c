@@ -2,36 +2,32 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/statvfs.h>
 
 #include "cli/upgrade/accept_sys.h"
 #include "pgctl/version.h"
 
-enum status survey_find(
-    const struct upgrade *upgrade, bool is_new, struct server *server, struct err *err)
+enum status survey_query(
+    const struct upgrade *upgrade, bool is_new, struct server_login login, const char *sql,
+    struct query **query, struct err *err)
 {
-    *server = (struct server){.upgrade = upgrade, .major = is_new ? upgrade->to : upgrade->from};
-    return server_find_socket(
-        is_new ? upgrade->new_data : upgrade->old_data, &server->postmaster, err);
+    const struct conf_user user = {.username = upgrade->user, .password = upgrade->password};
+    struct postmaster postmaster;
+    const enum status status =
+        server_find_socket(is_new ? upgrade->new_data : upgrade->old_data, &postmaster, err);
+
+    login.host = postmaster.socket_dir;
+    login.port = postmaster.port;
+    login.user = &user;
+    login.major = is_new ? upgrade->to : upgrade->from;
+    return status == STATUS_OK ? server_query(&login, sql, query, err) : status;
 }
 
 enum status survey_ask(
-    const struct server *server, const char *database, const char *sql, struct query **query,
-    struct err *err)
+    const struct upgrade *upgrade, const char *sql, struct query **query, struct err *err)
 {
-    const struct conf_user user = {
-        .username = server->upgrade->user, .password = server->upgrade->password};
-    const struct server_login login = {
-        .host = server->postmaster.socket_dir,
-        .port = server->postmaster.port,
-        .user = &user,
-        .database = database,
-        .major = server->major,
-        .shows_settings = server->shows_settings,
-    };
-
-    return server_query(&login, sql, query, err);
+    return survey_query(
+        upgrade, false, (struct server_login){.database = "template1"}, sql, query, err);
 }
 
 /* A question whose first row, if there is one, is a finding. The message has its value in it. */
@@ -81,10 +77,11 @@ static const struct finding findings[] = {
         ""),
 };
 
-static enum status tell(const struct server *server, const struct finding *finding, struct err *err)
+static enum status tell(
+    const struct upgrade *upgrade, const struct finding *finding, struct err *err)
 {
     struct query *query = NULL;
-    enum status status = survey_ask(server, "template1", finding->sql, &query, err);
+    enum status status = survey_ask(upgrade, finding->sql, &query, err);
 
     if (status == STATUS_OK && query_row_count(query) > 0) {
         char value[4096];
@@ -106,62 +103,50 @@ static enum status tell(const struct server *server, const struct finding *findi
     "(SELECT count(*) FROM pg_file_settings WHERE lower(name) = 'archive_command') > 1"
 
 /* The command of auto_backup follows the upgrade by itself. One of the user is a second line. */
-static enum status tell_own_archive(const struct server *server, struct err *err)
+static enum status tell_own_archive(const struct upgrade *upgrade, struct err *err)
 {
     const struct finding own = {
-        .sql = server->upgrade->has_auto_backup ? RUNS_PGBACKREST " AND " HAS_TWO_COMMANDS
-                                                : RUNS_PGBACKREST,
+        .sql =
+            upgrade->has_auto_backup ? RUNS_PGBACKREST " AND " HAS_TWO_COMMANDS : RUNS_PGBACKREST,
         .before = "After the upgrade pgBackRest archives nothing until you change pg1-path on each "
                   "node and run stanza-upgrade",
         .after = "",
     };
 
-    return tell(server, &own, err);
+    return tell(upgrade, &own, err);
 }
 
-enum status survey_check(const struct server *server, struct err *err)
+enum status survey_check(const struct upgrade *upgrade, struct err *err)
 {
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < ARRAY_SIZE(findings) && status == STATUS_OK; i++) {
-        status = tell(server, &findings[i], err);
+        status = tell(upgrade, &findings[i], err);
     }
-    return status == STATUS_OK ? tell_own_archive(server, err) : status;
+    return status == STATUS_OK ? tell_own_archive(upgrade, err) : status;
 }
 
-/* Runs `sql` in each database. `take` may be NULL. */
-static enum status ask_each(
-    const struct server *server, const char *sql,
-    enum status (*take)(const struct server *server, const struct query *query, struct err *err),
-    struct err *err)
+/* Runs `sql` in each database. If it gives a row, that names libraries which must be installed. */
+static enum status ask_each(const struct upgrade *upgrade, const char *sql, struct err *err)
 {
     struct query *databases = NULL;
     /* A name is bytes to the server, whatever the encoding of a session is. */
     enum status status = survey_ask(
-        server, "template1",
+        upgrade,
         "SET client_encoding = SQL_ASCII; SELECT datname FROM pg_database WHERE datallowconn",
         &databases, err);
 
     for (uint32_t i = 0; status == STATUS_OK && i < query_row_count(databases); i++) {
+        const struct server_login login = {.database = query_value(databases, i, 0)};
         struct query *query = NULL;
 
-        status = survey_ask(server, query_value(databases, i, 0), sql, &query, err);
-        status = status != STATUS_OK || take == NULL ? status : take(server, query, err);
+        status = survey_query(upgrade, false, login, sql, &query, err);
+        if (status == STATUS_OK && query_row_count(query) > 0) {
+            status = accept_libraries(upgrade, "a function", query_value(query, 0, 0), err);
+        }
         query_close(query);
     }
     query_close(databases);
-    return status;
-}
-
-static enum status take_libraries(
-    const struct server *server, const struct query *query, struct err *err)
-{
-    char *names = strdup(query_value(query, 0, 0));
-    const enum status status = names == NULL
-                                   ? ERR(err, FULL, "out of memory")
-                                   : accept_libraries(server->upgrade, "a function", names, err);
-
-    free(names);
     return status;
 }
 
@@ -172,12 +157,9 @@ enum status survey_check_replica(const struct upgrade *upgrade, struct err *err)
         " prolang = (SELECT oid FROM pg_language WHERE lanname = 'c')";
     struct query *query = NULL;
     struct statvfs volume;
-    struct server server;
 
-    if (survey_find(upgrade, false, &server, err) != STATUS_OK ||
-        survey_ask(
-            &server, "template1", "SELECT pg_tablespace_size('pg_default') / 1048576", &query,
-            err) != STATUS_OK) {
+    if (survey_ask(upgrade, "SELECT pg_tablespace_size('pg_default') / 1048576", &query, err) !=
+        STATUS_OK) {
         query_close(query);
         (void)printf(
             "PostgreSQL on this node could not be asked, so the command goes on without checking "
@@ -194,7 +176,7 @@ enum status survey_check_replica(const struct upgrade *upgrade, struct err *err)
             query_value(query, 0, 0));
     }
     query_close(query);
-    return ask_each(&server, libraries, take_libraries, err);
+    return ask_each(upgrade, libraries, err);
 }
 
 /*
@@ -202,7 +184,7 @@ enum status survey_check_replica(const struct upgrade *upgrade, struct err *err)
  * right on the old one. It leaves out the rights that count as those of a new database. So they
  * stay in force for the way back. In the new version everybody may call the function.
  */
-enum status survey_smooth(const struct server *server, struct err *err)
+enum status survey_smooth(const struct upgrade *upgrade, struct err *err)
 {
     static const char sql[] =
         "INSERT INTO pg_init_privs SELECT oid, tableoid, 0, 'i', proacl FROM pg_proc"
@@ -213,7 +195,7 @@ enum status survey_smooth(const struct server *server, struct err *err)
         " WHERE objoid = p.oid AND classoid = p.tableoid AND proacl IS NOT NULL"
         " AND proname = 'pg_logical_emit_message' AND pronamespace = 'pg_catalog'::regnamespace";
 
-    return pg_flushes_messages(server->upgrade->from) || !pg_flushes_messages(server->upgrade->to)
+    return pg_flushes_messages(upgrade->from) || !pg_flushes_messages(upgrade->to)
                ? STATUS_OK
-               : ask_each(server, sql, NULL, err);
+               : ask_each(upgrade, sql, err);
 }

@@ -1,6 +1,5 @@
 #include "cli/upgrade/upgrade_node.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,20 +32,22 @@
 
 /* --- As the owner --- */
 
+/* One of the two tasks is set. */
 typedef enum status task(const struct upgrade_node *node, struct err *err);
-
-static uint8_t answer; /* A task may set it, and it comes back from that process. */
-
 struct work {
     const struct upgrade_node *node;
-    task *run;
+    task *on_node;
+    upgrade_task *on_data;
 };
+
+static uint8_t answer; /* A task may set it, and it comes back from that process. */
 
 static int work(void *argument)
 {
     const struct work *work = argument;
     struct err err;
-    const enum status status = work->run(work->node, &err);
+    const enum status status = work->on_data != NULL ? work->on_data(&work->node->upgrade, &err)
+                                                     : work->on_node(work->node, &err);
 
     if (status != STATUS_OK) {
         (void)ctl_fail(&err);
@@ -56,16 +57,15 @@ static int work(void *argument)
 
 /* Prints what fails. The programs complain of a working directory that they may not read, and their
  * libraries may need the variables of the server. */
-static enum status run_task(
-    const struct upgrade_node *node, const char *owned, bool has_programs, task *run)
+static enum status run_task(struct work what, const char *owned)
 {
-    const struct conf *conf = &node->self.file.conf;
+    const struct conf *conf = &what.node->self.file.conf;
     const struct run process = {
         .work = work,
-        .argument = &(struct work){node, run},
+        .argument = &what,
         .user = file_exists(owned) ? owned : conf->raft.data_dir,
-        .dir = has_programs ? "/" : NULL,
-        .environment = has_programs ? tree_get(conf->root, "postgresql.environment") : NULL,
+        .dir = what.on_data != NULL ? "/" : NULL,
+        .environment = what.on_data != NULL ? tree_get(conf->root, "postgresql.environment") : NULL,
         .result = &answer,
         .result_size = sizeof answer,
         .outlives_signals = true,
@@ -84,31 +84,17 @@ static int exit_status(enum status status)
     return status == STATUS_OK ? CTL_OK : CTL_FAILED;
 }
 
-/* A witness has no data. */
-static int as_owner(const struct upgrade_node *node, task *run)
+int upgrade_node_do(const struct upgrade_node *node, upgrade_task *run)
 {
     const struct upgrade *upgrade = &node->upgrade;
     const char *data = file_exists(upgrade->old_data) ? upgrade->old_data : upgrade->new_data;
 
-    return node->witness ? CTL_OK : exit_status(run_task(node, data, true, run));
-}
-
-static upgrade_task *plain_task;
-
-static enum status work_plain(const struct upgrade_node *node, struct err *err)
-{
-    return plain_task(&node->upgrade, err);
-}
-
-int upgrade_node_do(const struct upgrade_node *node, upgrade_task *run)
-{
-    plain_task = run;
-    return as_owner(node, work_plain);
+    return node->witness ? CTL_OK : exit_status(run_task((struct work){node, NULL, run}, data));
 }
 
 static int as_owner_of_store(const struct upgrade_node *node, task *run)
 {
-    return exit_status(run_task(node, node->store, false, run));
+    return exit_status(run_task((struct work){node, run, NULL}, node->store));
 }
 
 /* Whoever owns the directory may replace the file. */
@@ -117,7 +103,8 @@ static int as_owner_of_settings(const struct upgrade_node *node, task *run)
     char dir[DIRS_PATH_SIZE];
 
     dirs_find_parent(node->settings, dir);
-    return exit_status(run_task(node, strchr(node->settings, '/') != NULL ? dir : ".", false, run));
+    return exit_status(
+        run_task((struct work){node, run, NULL}, strchr(node->settings, '/') != NULL ? dir : "."));
 }
 
 /* --- The settings --- */
@@ -194,7 +181,7 @@ static const struct node *find_setting(const struct upgrade_node *node, const ch
 int upgrade_node_find(
     const char *to, const char *bin_dir, const char *data_dir, struct upgrade_node *node)
 {
-    const uint32_t version = (uint32_t)strtoul(to, NULL, 10);
+    const struct conf_postgresql *conf = &node->self.file.conf.postgresql;
     static struct this_node now;
     struct err err;
     bool is_named;
@@ -207,18 +194,14 @@ int upgrade_node_find(
     }
     /* The new settings name what the upgrade has made. After a power cut both may be the same. */
     is_named = !text_equal(now.postgresql.data_dir, node->self.file.conf.postgresql.data_dir);
-    if ((is_named
-             ? upgrade_find_again(
-                   &node->self.file.conf.postgresql, &now.postgresql, version, &node->upgrade, &err)
-             : upgrade_find(
-                   &node->self.file.conf.postgresql, version, bin_dir, data_dir, &node->upgrade,
-                   &err)) != STATUS_OK) {
+    upgrade_find_old(conf, &node->upgrade);
+    node->upgrade.to = (uint32_t)strtoul(to, NULL, 10);
+    node->upgrade.store = node->store;
+    if ((is_named ? upgrade_find_again(&now.postgresql, &node->upgrade, &err)
+                  : upgrade_find(bin_dir, data_dir, &node->upgrade, &err)) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    node->upgrade.store = node->store;
-    dirs_find(
-        &node->self.file.conf.postgresql, find_setting(node, "postgresql.basebackup"),
-        &node->upgrade);
+    dirs_find(conf, find_setting(node, "postgresql.basebackup"), &node->upgrade);
     node->upgrade.is_ours = is_named || reuse_has_begun(&node->upgrade);
     return CTL_OK;
 }
@@ -270,12 +253,6 @@ static int make_settings(struct upgrade_node *node, const struct node *config, b
 
 /* --- Before anything stops --- */
 
-static enum status work_remove(const struct upgrade_node *node, struct err *err)
-{
-    return dirs_remove_new(&node->upgrade, err) == STATUS_OK ? reuse_remove(&node->upgrade, err)
-                                                             : err->status;
-}
-
 /* pg_upgrade takes over only the database. The copies of the other files name the new directories.
  */
 static enum status carry_files(const struct upgrade *upgrade, bool tells, struct err *err)
@@ -294,20 +271,13 @@ static enum status carry_files(const struct upgrade *upgrade, bool tells, struct
     return status != STATUS_OK ? status : accept_configuration(upgrade, tells, err);
 }
 
-static enum status work_check_dirs(const struct upgrade_node *node, struct err *err)
+static enum status work_copy(const struct upgrade *upgrade, struct err *err)
 {
-    return dirs_check(&node->upgrade, err);
+    return carry_files(upgrade, true, err);
 }
 
-static enum status work_copy(const struct upgrade_node *node, struct err *err)
+static enum status work_check_replica(const struct upgrade *upgrade, struct err *err)
 {
-    return carry_files(&node->upgrade, true, err);
-}
-
-static enum status work_check_replica(const struct upgrade_node *node, struct err *err)
-{
-    const struct upgrade *upgrade = &node->upgrade;
-
     return survey_check_replica(upgrade, err) == STATUS_OK
                ? carry_to_stash(upgrade->new_data, upgrade->new_config, err)
                : err->status;
@@ -316,11 +286,6 @@ static enum status work_check_replica(const struct upgrade_node *node, struct er
 static enum status work_try_settings(const struct upgrade_node *node, struct err *err)
 {
     return settings_file_try(node->settings, &node->edited, err);
-}
-
-int upgrade_node_remove(const struct upgrade_node *node)
-{
-    return as_owner(node, work_remove);
 }
 
 /* A variable would win over the new settings, and lead the new cluster to the old directories. */
@@ -392,13 +357,13 @@ int upgrade_node_check(struct upgrade_node *node, bool is_primary)
     tell_methods(node);
     node->upgrade.has_auto_backup = tree_get(node->config, BACKUP_SECTION ".stanza") != NULL;
     if (check_variables() != CTL_OK || check_backups(node) != CTL_OK ||
-        as_owner(node, work_check_dirs) != CTL_OK) {
+        upgrade_node_do(node, dirs_check) != CTL_OK) {
         return CTL_FAILED;
     }
     /* This makes the copies as the upgrade will, and the new settings may name some of them. */
-    fits = as_owner(node, work_copy) == CTL_OK &&
+    fits = upgrade_node_do(node, work_copy) == CTL_OK &&
            as_owner_of_settings(node, work_try_settings) == CTL_OK &&
-           (is_primary || as_owner(node, work_check_replica) == CTL_OK);
+           (is_primary || upgrade_node_do(node, work_check_replica) == CTL_OK);
     if (fits && !is_primary && as_owner_of_settings(node, work_try_settings) != CTL_OK) {
         fits = false;
         (void)ctl_error(
@@ -406,54 +371,39 @@ int upgrade_node_check(struct upgrade_node *node, bool is_primary)
             "file out of \"%s\", and correct the settings",
             node->upgrade.old_data);
     }
-    return upgrade_node_remove(node) == CTL_OK && fits ? CTL_OK : CTL_FAILED;
+    return upgrade_node_do(node, dirs_remove_new) == CTL_OK && fits ? CTL_OK : CTL_FAILED;
 }
 
 /* --- On the node of the primary --- */
 
-static void say_what_is_left(const struct upgrade *upgrade)
+/* For a task that answers REFUSED if pg_upgrade has failed. */
+static int run_with_logs(struct upgrade_node *node, upgrade_task *run)
 {
-    (void)fputs("What pg_upgrade has written is in ", stderr);
-    dirs_print_new(upgrade, stderr);
-    (void)fputs(". Remove it before you try again.\n", stderr);
-}
+    const enum status status = run_task((struct work){node, NULL, run}, node->upgrade.old_data);
 
-static enum status work_prepare(const struct upgrade_node *node, struct err *err)
-{
-    return upgrade_prepare(&node->upgrade, err);
-}
-
-int upgrade_node_prepare(const struct upgrade_node *node, bool *has_logs)
-{
-    enum status status;
-
-    (void)printf(
-        "Asking pg_upgrade whether PostgreSQL %u can take over \"%s\"\n", node->upgrade.to,
-        node->upgrade.old_data);
-    status = run_task(node, node->upgrade.old_data, true, work_prepare);
-    *has_logs = status == STATUS_REFUSED;
-    if (*has_logs) {
-        say_what_is_left(&node->upgrade);
-    } else if (status == STATUS_OK) {
-        (void)printf("It can\n");
+    node->has_logs = status == STATUS_REFUSED;
+    if (node->has_logs) {
+        (void)fputs("What pg_upgrade has written is in ", stderr);
+        dirs_print_new(&node->upgrade, stderr);
+        (void)fputs(". Remove it before you try again.\n", stderr);
     }
     return exit_status(status);
 }
 
-static enum status work_end_servers(const struct upgrade_node *node, struct err *err)
+int upgrade_node_prepare(struct upgrade_node *node)
 {
-    return upgrade_end_servers(&node->upgrade, err);
+    (void)printf(
+        "Asking pg_upgrade whether PostgreSQL %u can take over \"%s\"\n", node->upgrade.to,
+        node->upgrade.old_data);
+    if (run_with_logs(node, upgrade_prepare) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf("It can\n");
+    return CTL_OK;
 }
 
-int upgrade_node_end_servers(const struct upgrade_node *node)
+static enum status work_undo(const struct upgrade *upgrade, struct err *err)
 {
-    return as_owner(node, work_end_servers);
-}
-
-static enum status work_undo(const struct upgrade_node *node, struct err *err)
-{
-    const struct upgrade *upgrade = &node->upgrade;
-
     if (upgrade_end_servers(upgrade, err) != STATUS_OK || upgrade_undo(upgrade, err) != STATUS_OK) {
         return err->status;
     }
@@ -472,32 +422,30 @@ static bool is_in_use(const struct upgrade *upgrade)
 }
 
 /* What an earlier upgrade has left may have rows that no other directory has. */
-static enum status work_undo_all(const struct upgrade_node *node, struct err *err)
+static enum status work_undo_all(const struct upgrade *upgrade, struct err *err)
 {
-    const enum status status = work_undo(node, err);
+    const enum status status = work_undo(upgrade, err);
 
-    return status == STATUS_OK && node->upgrade.is_ours && !is_in_use(&node->upgrade)
-               ? work_remove(node, err)
+    return status == STATUS_OK && upgrade->is_ours && !is_in_use(upgrade)
+               ? dirs_remove_new(upgrade, err)
                : status;
 }
 
 int upgrade_node_undo(const struct upgrade_node *node, bool removes)
 {
-    return as_owner(node, removes ? work_undo_all : work_undo);
+    return upgrade_node_do(node, removes ? work_undo_all : work_undo);
 }
 
 /* REFUSED only if pg_upgrade has failed. The answer is whether the replicas can keep their tables.
  */
-static enum status work_run(const struct upgrade_node *node, struct err *err)
+static enum status work_run(const struct upgrade *upgrade, struct err *err)
 {
-    const struct upgrade *upgrade = &node->upgrade;
     struct upgrade_facts facts;
     enum status reuse;
     struct err why;
 
-    if (compare_note(upgrade, node->notes, err) != STATUS_OK ||
-        upgrade_begin(upgrade, &facts, err) != STATUS_OK ||
-        upgrade_stop(upgrade, err) != STATUS_OK) {
+    if (compare_note(upgrade, err) != STATUS_OK || upgrade_ask(upgrade, &facts, err) != STATUS_OK ||
+        survey_smooth(upgrade, err) != STATUS_OK || upgrade_stop(upgrade, err) != STATUS_OK) {
         return STATUS_IO;
     }
     reuse = reuse_begin(upgrade, &why);
@@ -513,56 +461,24 @@ static enum status work_run(const struct upgrade_node *node, struct err *err)
     return carry_files(upgrade, false, err) == STATUS_OK ? STATUS_OK : STATUS_IO;
 }
 
-int upgrade_node_run(struct upgrade_node *node, bool *can_reuse, bool *has_logs)
+int upgrade_node_run(struct upgrade_node *node, bool *can_reuse)
 {
-    enum status status;
+    int status;
 
-    node->notes = tmpfile();
-    if (node->notes == NULL) {
-        return ctl_error("could not make a temporary file: %s", strerror(errno));
-    }
-    status = run_task(node, node->upgrade.old_data, true, work_run);
+    compare_init();
+    status = run_with_logs(node, work_run);
     *can_reuse = answer != 0;
-    *has_logs = status == STATUS_REFUSED;
-    if (*has_logs) {
-        say_what_is_left(&node->upgrade);
+    if (node->has_logs) {
         (void)fprintf(
             stderr,
             "If its logs name an unrecognized parameter, the PostgreSQL %u here is older than the "
             "last update of %u: install its newest minor version.\n",
             node->upgrade.to, node->upgrade.from);
     }
-    return exit_status(status);
-}
-
-static enum status work_compare(const struct upgrade_node *node, struct err *err)
-{
-    const char *script = DIRS_PATH("%s/../update_extensions.sql", node->upgrade.new_data);
-
-    (void)printf("It has its files in ");
-    dirs_print_new(&node->upgrade, stdout);
-    (void)printf("\n");
-    if (file_exists(script)) {
-        (void)printf("Extensions keep their versions. This script updates them: %s\n", script);
-    }
-    if (compare_tell(&node->upgrade, node->notes, err) != STATUS_OK) {
-        err_add_context(err, "the upgrade is done, but its result cannot be compared");
-        return err->status;
-    }
-    return STATUS_OK;
-}
-
-int upgrade_node_compare(struct upgrade_node *node)
-{
-    return as_owner(node, work_compare);
+    return status;
 }
 
 /* --- On each node --- */
-
-static enum status work_stop(const struct upgrade_node *node, struct err *err)
-{
-    return upgrade_stop(&node->upgrade, err);
-}
 
 /*
  * Also for the next start of the machine: after a power cut in the middle the daemon would meet
@@ -616,10 +532,8 @@ static enum status work_swap(const struct upgrade_node *node, struct err *err)
 }
 
 /* A clone is going to fill the new data directory of a replica. */
-static enum status work_stash(const struct upgrade_node *node, struct err *err)
+static enum status work_stash(const struct upgrade *upgrade, struct err *err)
 {
-    const struct upgrade *upgrade = &node->upgrade;
-
     if (carry_files(upgrade, false, err) != STATUS_OK ||
         carry_to_stash(upgrade->new_data, upgrade->new_config, err) != STATUS_OK) {
         return err->status;
@@ -642,12 +556,12 @@ static enum status work_history(const struct upgrade_node *node, struct err *err
 
 int upgrade_node_leave(struct upgrade_node *node, const struct node *config, bool reuses)
 {
-    if (make_settings(node, config, reuses) != CTL_OK || as_owner(node, work_stop) != CTL_OK ||
-        stop_daemon(node) != CTL_OK) {
+    if (make_settings(node, config, reuses) != CTL_OK ||
+        upgrade_node_do(node, upgrade_stop) != CTL_OK || stop_daemon(node) != CTL_OK) {
         return CTL_FAILED;
     }
-    if (config == NULL && as_owner(node, work_stash) != CTL_OK) {
-        (void)upgrade_node_remove(node); /* It says whether it could. */
+    if (config == NULL && upgrade_node_do(node, work_stash) != CTL_OK) {
+        (void)upgrade_node_do(node, dirs_remove_new); /* It says whether it could. */
         return CTL_FAILED;
     }
     if (as_owner_of_store(node, work_note_new) != CTL_OK ||
@@ -707,7 +621,7 @@ int upgrade_node_unleave(struct upgrade_node *node, bool is_replica)
     if (swap_is_done(node->settings) && as_owner_of_settings(node, work_swap_back) != CTL_OK) {
         return CTL_FAILED;
     }
-    return is_replica ? upgrade_node_remove(node) : CTL_OK;
+    return is_replica ? upgrade_node_do(node, dirs_remove_new) : CTL_OK;
 }
 
 /* The new version has changed the files that both have. They are of no use to the old one. */
@@ -717,12 +631,10 @@ static bool is_spoilt(const struct upgrade *upgrade)
 }
 
 /* Data that the new version has used stay where they are, until somebody removes them. */
-static enum status work_old_data(const struct upgrade_node *node, struct err *err)
+static enum status work_old_data(const struct upgrade *upgrade, struct err *err)
 {
-    const struct upgrade *upgrade = &node->upgrade;
-
     if (!is_in_use(upgrade)) {
-        return work_undo_all(node, err);
+        return work_undo_all(upgrade, err);
     }
     (void)printf("The data of the new version stay in ");
     dirs_print_new(upgrade, stdout);
@@ -744,9 +656,9 @@ static enum status work_note_old(const struct upgrade_node *node, struct err *er
 
 static int leave_new_version(struct upgrade_node *node)
 {
-    return as_owner(node, work_stop) == CTL_OK && stop_daemon(node) == CTL_OK &&
+    return upgrade_node_do(node, upgrade_stop) == CTL_OK && stop_daemon(node) == CTL_OK &&
                    as_owner_of_store(node, work_note_old) == CTL_OK
-               ? as_owner(node, work_old_data)
+               ? upgrade_node_do(node, work_old_data)
                : CTL_FAILED;
 }
 
@@ -776,11 +688,14 @@ bool upgrade_node_is_whole(const struct upgrade_node *node)
     return !node->witness && !is_spoilt(&node->upgrade);
 }
 
-static enum status work_return(const struct upgrade_node *node, struct err *err)
+static enum status work_empty(const struct upgrade_node *node, struct err *err)
 {
-    return swap_empty(node->store, err) == STATUS_OK
-               ? swap_forget(node->settings, &node->edited, node->store, err)
-               : err->status;
+    return swap_empty(node->store, err);
+}
+
+static enum status work_forget_settings(const struct upgrade_node *node, struct err *err)
+{
+    return swap_forget(node->settings, &node->edited, node->store, err);
 }
 
 int upgrade_node_return(struct upgrade_node *node, const struct node *config)
@@ -789,15 +704,11 @@ int upgrade_node_return(struct upgrade_node *node, const struct node *config)
 
     if (begin_settings(node, DIRS_PATH("%s" SWAP_END, node->settings), true, &settings) != CTL_OK ||
         check_size(upgrade_settings_return(&settings, config)) != CTL_OK ||
-        leave_new_version(node) != CTL_OK || as_owner_of_store(node, work_history) != CTL_OK) {
+        leave_new_version(node) != CTL_OK || as_owner_of_store(node, work_history) != CTL_OK ||
+        as_owner_of_settings(node, work_empty) != CTL_OK) {
         return CTL_FAILED;
     }
-    return as_owner_of_settings(node, work_return);
-}
-
-static enum status work_empty(const struct upgrade_node *node, struct err *err)
-{
-    return swap_empty(node->store, err);
+    return as_owner_of_settings(node, work_forget_settings);
 }
 
 int upgrade_node_return_again(struct upgrade_node *node)
@@ -807,28 +718,10 @@ int upgrade_node_return_again(struct upgrade_node *node)
                : CTL_FAILED;
 }
 
-static enum status work_forget_data(const struct upgrade_node *node, struct err *err)
-{
-    return dirs_remove_old(&node->upgrade, err) == STATUS_OK ? reuse_remove(&node->upgrade, err)
-                                                             : err->status;
-}
-
-static enum status work_forget_settings(const struct upgrade_node *node, struct err *err)
-{
-    return swap_forget(node->settings, &node->edited, node->store, err);
-}
-
-static int clean_settings(struct upgrade_node *node)
+int upgrade_node_forget(struct upgrade_node *node, bool force)
 {
     struct upgrade_settings settings;
 
-    return begin_settings(node, node->settings, false, &settings) == CTL_OK
-               ? check_size(upgrade_settings_stay(&settings, node->self.file.root))
-               : CTL_FAILED;
-}
-
-int upgrade_node_forget(struct upgrade_node *node, bool force)
-{
     if (dirs_lies_in(node->settings, node->upgrade.old_config)) {
         node->upgrade.old_config[0] = '\0'; /* It stays, and so do the paths that lead there. */
     }
@@ -846,8 +739,10 @@ int upgrade_node_forget(struct upgrade_node *node, bool force)
             return CTL_FAILED;
         }
     }
-    if (clean_settings(node) != CTL_OK || as_owner_of_settings(node, work_try_settings) != CTL_OK ||
-        as_owner(node, work_forget_data) != CTL_OK ||
+    if (begin_settings(node, node->settings, false, &settings) != CTL_OK ||
+        check_size(upgrade_settings_stay(&settings, node->self.file.root)) != CTL_OK ||
+        as_owner_of_settings(node, work_try_settings) != CTL_OK ||
+        upgrade_node_do(node, dirs_remove_old) != CTL_OK ||
         as_owner_of_settings(node, work_forget_settings) != CTL_OK) {
         return CTL_FAILED;
     }

@@ -23,7 +23,7 @@ struct upgrade_node {
     const struct node *cluster;  /* The answers to GET /cluster, /config and /history, or NULL. */
     const struct node *config;
     const char *history;
-    FILE *notes; /* The facts of the old primary; see compare_sys.h. */
+    bool has_logs; /* pg_upgrade has failed, so the new directories stay. */
 };
 
 /* Runs a task as the owner of the data. A witness has none, and does nothing. */
@@ -50,26 +50,19 @@ int upgrade_node_check_free(const struct upgrade_node *node, const char *first);
  * new version. It leaves nothing behind. */
 int upgrade_node_check(struct upgrade_node *node, bool is_primary);
 
-/* On the node of the primary: whether pg_upgrade can take over the data. Makes the new directories,
- * which the second function removes. `has_logs`: pg_upgrade has failed, and left its logs there. */
-int upgrade_node_prepare(const struct upgrade_node *node, bool *has_logs);
-int upgrade_node_remove(const struct upgrade_node *node);
+/* On the node of the primary: whether pg_upgrade can take over the data. Makes the new directories.
+ */
+int upgrade_node_prepare(struct upgrade_node *node);
 
 /* On the node of the primary: PostgreSQL stops, and the new directory gets its data.
  * `can_reuse`: the replicas can keep their tables. */
-int upgrade_node_run(struct upgrade_node *node, bool *can_reuse, bool *has_logs);
-
-/* On that node, when the new version serves: prints how it differs from the old one. */
-int upgrade_node_compare(struct upgrade_node *node);
+int upgrade_node_run(struct upgrade_node *node, bool *can_reuse);
 
 /* True if pg_upgrade has taken over the data, or has stopped in the middle. The second function
  * makes the old directory what it was. With `removes` the new ones go, if they are ours and unused.
  */
 bool upgrade_node_has_run(const struct upgrade_node *node);
 int upgrade_node_undo(const struct upgrade_node *node, bool removes);
-
-/* Stops what pg_upgrade has left running with the old data. */
-int upgrade_node_end_servers(const struct upgrade_node *node);
 
 /*
  * Ends PostgreSQL and the daemon, and puts the node onto the new settings and an empty store.

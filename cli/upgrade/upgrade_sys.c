@@ -20,7 +20,6 @@
 #include "pgctl/version.h"
 
 #define OUTPUT_SIZE   65536
-#define OPTION_SIZE   (UPGRADE_PATH_SIZE + 32)
 #define TIMELINE_STEP 1000
 #define WORDS_MAX     16
 #define STOP_SECONDS  3600 /* A stop has a checkpoint. */
@@ -28,8 +27,9 @@
 
 /* --- Programs --- */
 
-/* The program takes as long as the data need. */
-static enum status run(const char *const argv[], char output[OUTPUT_SIZE], struct err *err)
+static char output[OUTPUT_SIZE]; /* Of the last program. */
+
+enum status upgrade_run_program(const char *const argv[], struct err *err)
 {
     struct text text;
 
@@ -43,8 +43,6 @@ static enum status run(const char *const argv[], char output[OUTPUT_SIZE], struc
 
 static enum status check_programs(const struct upgrade *upgrade, struct err *err)
 {
-    char output[OUTPUT_SIZE];
-    char version[64];
     enum status status;
 
     if (!programs_are_in(upgrade->new_programs, "pg_upgrade")) {
@@ -54,11 +52,9 @@ static enum status check_programs(const struct upgrade *upgrade, struct err *err
             "--bin-dir",
             upgrade->new_programs, upgrade->to);
     }
-    status =
-        run((const char *[]){DIRS_PATH("%s/postgres", upgrade->new_programs), "--version", NULL},
-            output, err);
-    (void)snprintf(version, sizeof version, "(PostgreSQL) %u", upgrade->to);
-    if (status == STATUS_OK && strstr(output, version) == NULL) {
+    status = upgrade_run_program(
+        (const char *[]){DIRS_PATH("%s/postgres", upgrade->new_programs), "--version", NULL}, err);
+    if (status == STATUS_OK && strstr(output, DIRS_PATH("(PostgreSQL) %u", upgrade->to)) == NULL) {
         return ERR(
             err, INVALID, "\"%s\" has another version: %.*s", upgrade->new_programs,
             (int)strcspn(output, "\n"), output);
@@ -77,11 +73,8 @@ void upgrade_find_old(const struct conf_postgresql *conf, struct upgrade *upgrad
 }
 
 enum status upgrade_find_again(
-    const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
-    struct upgrade *upgrade, struct err *err)
+    const struct conf_postgresql *now, struct upgrade *upgrade, struct err *err)
 {
-    upgrade_find_old(conf, upgrade);
-    upgrade->to = to;
     text_copy_cut(upgrade->new_data, sizeof upgrade->new_data, now->data_dir);
     text_copy_cut(upgrade->new_programs, sizeof upgrade->new_programs, now->bin_dir);
     if (!text_equal(now->config_dir, now->data_dir)) {
@@ -91,18 +84,15 @@ enum status upgrade_find_again(
 }
 
 enum status upgrade_find(
-    const struct conf_postgresql *conf, uint32_t to, const char *new_programs, const char *new_data,
-    struct upgrade *upgrade, struct err *err)
+    const char *new_programs, const char *new_data, struct upgrade *upgrade, struct err *err)
 {
-    upgrade_find_old(conf, upgrade);
-    upgrade->to = to;
     if (upgrade->from == 0) {
         return ERR(
             err, NOT_FOUND,
             "\"%s/PG_VERSION\" cannot be read: run this as root, on a node that has data",
-            conf->data_dir);
+            upgrade->old_data);
     }
-    if (to <= upgrade->from) {
+    if (upgrade->to <= upgrade->from) {
         return ERR(
             err, INVALID, "the data are of version %u; give a newer one with --to", upgrade->from);
     }
@@ -115,29 +105,25 @@ enum status upgrade_find(
     if (new_programs != NULL) {
         text_copy_cut(upgrade->new_programs, sizeof upgrade->new_programs, new_programs);
     } else if (!programs_find(
-                   "postgres", "", "", to, upgrade->new_programs, sizeof upgrade->new_programs)) {
-        return ERR(err, NOT_FOUND, "install PostgreSQL %u, or say where it is: --bin-dir", to);
+                   "postgres", "", "", upgrade->to, upgrade->new_programs,
+                   sizeof upgrade->new_programs)) {
+        return ERR(
+            err, NOT_FOUND, "install PostgreSQL %u, or say where it is: --bin-dir", upgrade->to);
     }
-    if (new_data != NULL) {
-        text_copy_cut(upgrade->new_data, sizeof upgrade->new_data, new_data);
-    }
-    while (text_ends_with(upgrade->new_data, "/")) {
-        upgrade->new_data[strlen(upgrade->new_data) - 1] = '\0';
-    }
+    dirs_copy_path(upgrade->new_data, new_data == NULL ? "" : new_data);
     return check_programs(upgrade, err);
 }
 
 /* --- pg_upgrade --- */
 
-static enum status ask_facts(
-    const struct server *server, struct upgrade_facts *facts, struct err *err)
+enum status upgrade_ask(const struct upgrade *upgrade, struct upgrade_facts *facts, struct err *err)
 {
     static const char sql[] =
         "SELECT rolname, current_setting('archive_mode') <> 'off' OR "
         "current_setting('restore_command') <> '',"
         " left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_authid WHERE oid = 10";
     struct query *query = NULL;
-    const enum status status = survey_ask(server, "template1", sql, &query, err);
+    const enum status status = survey_ask(upgrade, sql, &query, err);
 
     if (status == STATUS_OK) {
         const uint32_t timeline = (uint32_t)strtoul(query_value(query, 0, 2), NULL, 16);
@@ -160,7 +146,6 @@ static enum status run_pg_upgrade(
     const struct upgrade *upgrade, const struct upgrade_facts *facts, const char *old_data,
     const char *last_option, struct err *err)
 {
-    char output[OUTPUT_SIZE];
     char config[UPGRADE_FILE_SIZE];
     char server[4 * UPGRADE_FILE_SIZE];
     const bool has_password =
@@ -177,12 +162,12 @@ static enum status run_pg_upgrade(
         server, sizeof server,
         "--old-options=-c config_file='%s' -c data_directory='%s' -c hba_file='%s/pg_hba.conf'",
         config, upgrade->old_data, upgrade->new_data);
-    status = run(
+    status = upgrade_run_program(
         (const char *[]){
             DIRS_PATH("%s/pg_upgrade", upgrade->new_programs), "-b", upgrade->old_programs, "-B",
             upgrade->new_programs, "-d", old_data, "-D", upgrade->new_data, "-U", facts->first_user,
             server, "--link", last_option, NULL},
-        output, err);
+        err);
     if (status != STATUS_OK && !text_equal(facts->first_user, upgrade->user)) {
         err_add_context(
             err,
@@ -195,52 +180,48 @@ static enum status run_pg_upgrade(
 
 /* What pg_upgrade does not take over, and what it wants to be the same. */
 static enum status run_initdb(
-    const struct server *server, const struct upgrade_facts *facts, struct err *err)
+    const struct upgrade *upgrade, const struct upgrade_facts *facts, struct err *err)
 {
-    static const char sql[] =
-        "SELECT pg_encoding_to_char(encoding), datcollate, datctype,"
-        " (SELECT setting::bigint / 1048576 FROM pg_settings WHERE name = 'wal_segment_size'),"
-        " current_setting('data_checksums'), current_setting('data_directory_mode')"
-        " FROM pg_database WHERE datname = 'template0'";
-    static const char *const names[] = {
-        "--encoding", "--lc-collate", "--lc-ctype", "--wal-segsize"};
-    const struct upgrade *upgrade = server->upgrade;
-    char output[OUTPUT_SIZE];
-    char options[ARRAY_SIZE(names) + 3][OPTION_SIZE];
-    const char *words[WORDS_MAX] = {
-        DIRS_PATH("%s/initdb", upgrade->new_programs), "--no-sync", "--auth=trust"};
-    size_t count = 3;
-    uint32_t at = 0;
+    const char *sql = DIRS_PATH(
+        "SELECT concat('--encoding=', pg_encoding_to_char(encoding)),"
+        " concat('--lc-collate=', datcollate), concat('--lc-ctype=', datctype),"
+        " concat('--wal-segsize=', pg_size_bytes(current_setting('wal_segment_size')) / 1048576),"
+        " CASE current_setting('data_checksums') WHEN 'on' THEN '--data-checksums' ELSE %s END,"
+        " CASE current_setting('data_directory_mode') WHEN '0750' THEN '--allow-group-access' END"
+        " FROM pg_database WHERE datname = 'template0'",
+        pg_has_checksums_by_default(upgrade->to) ? "'--no-data-checksums'" : "NULL");
     struct query *query = NULL;
-    enum status status = survey_ask(server, "template1", sql, &query, err);
+    enum status status = survey_ask(upgrade, sql, &query, err);
 
-    for (; status == STATUS_OK && at < ARRAY_SIZE(names); at++) {
-        (void)snprintf(options[at], OPTION_SIZE, "%s=%s", names[at], query_value(query, 0, at));
-    }
-    if (status == STATUS_OK && text_equal(query_value(query, 0, at), "on")) {
-        words[count++] = "--data-checksums";
-    } else if (pg_has_checksums_by_default(upgrade->to)) {
-        words[count++] = "--no-data-checksums";
-    }
-    if (status == STATUS_OK && text_equal(query_value(query, 0, at + 1), "0750")) {
-        words[count++] = "--allow-group-access";
+    if (status == STATUS_OK) {
+        const char *words[WORDS_MAX] = {
+            DIRS_PATH("%s/initdb", upgrade->new_programs),
+            "--no-sync",
+            "--auth=trust",
+            "--pgdata",
+            upgrade->new_data,
+            "--username",
+            facts->first_user};
+        size_t count = 7;
+
+        for (uint32_t i = 0; i < query_column_count(query); i++) {
+            words[count] = query_value(query, 0, i);
+            count += words[count] != NULL;
+        }
+        if (upgrade->new_wal[0] != '\0') {
+            words[count++] = "--waldir";
+            words[count] = upgrade->new_wal;
+            status = dirs_make(upgrade->new_wal, upgrade->old_wal, err);
+        }
+        status = status != STATUS_OK ? status : upgrade_run_program(words, err);
     }
     query_close(query);
-    (void)snprintf(options[at++], OPTION_SIZE, "--pgdata=%s", upgrade->new_data);
-    (void)snprintf(options[at++], OPTION_SIZE, "--username=%s", facts->first_user);
-    if (status == STATUS_OK && upgrade->new_wal[0] != '\0') {
-        (void)snprintf(options[at++], OPTION_SIZE, "--waldir=%s", upgrade->new_wal);
-        status = dirs_make(upgrade->new_wal, upgrade->old_wal, err);
-    }
-    for (uint32_t i = 0; i < at; i++) {
-        words[count++] = options[i];
-    }
-    return status != STATUS_OK ? status : run(words, output, err);
+    return status;
 }
 
 /* The servers that pg_upgrade starts need these to make the schema. The others could only do harm
  * there, such as an archive_command. */
-static enum status put_parameters(const struct server *server, struct err *err)
+static enum status put_parameters(const struct upgrade *upgrade, struct err *err)
 {
     static const char sql[] =
         "SELECT name, setting FROM pg_settings WHERE source <> 'default' AND name IN"
@@ -252,21 +233,20 @@ static enum status put_parameters(const struct server *server, struct err *err)
     struct query *query = NULL;
     struct moves moves;
     struct text text;
-    const enum status status = survey_ask(server, "template1", sql, &query, err);
+    const enum status status = survey_ask(upgrade, sql, &query, err);
 
     text_init(&text, lines, sizeof lines);
     for (uint32_t i = 0; status == STATUS_OK && i < query_row_count(query); i++) {
         settings_add(&text, query_value(query, i, 0), query_value(query, i, 1));
     }
     query_close(query);
-    dirs_moves(server->upgrade, false, &moves);
+    dirs_moves(upgrade, false, &moves);
     text_init(&text, moved, sizeof moved);
     moves_apply(&moves, lines, &text);
-    return status != STATUS_OK
-               ? status
-               : file_replace(
-                     DIRS_PATH("%s/postgresql.auto.conf", server->upgrade->new_data), moved,
-                     text.length, 0600, err);
+    return status != STATUS_OK ? status
+                               : file_replace(
+                                     DIRS_PATH("%s/postgresql.auto.conf", upgrade->new_data), moved,
+                                     text.length, 0600, err);
 }
 
 /* It writes files into the directory in which it runs, and has its sockets there. */
@@ -284,7 +264,7 @@ static enum status link_entry(const char *path, const char *name, void *context,
 }
 
 /* Line 5 of postmaster.pid gets the whole path of the socket. */
-static enum status write_pid_file(const struct server *server, const char *shadow, struct err *err)
+static enum status write_pid_file(const char *socket_dir, const char *shadow, struct err *err)
 {
     const char *path = DIRS_PATH("%s/postmaster.pid", shadow);
     char lines[4096];
@@ -298,7 +278,7 @@ static enum status write_pid_file(const struct server *server, const char *shado
     }
     text_init(&text, changed, sizeof changed);
     for (int number = 1; (line = strsep(&at, "\n")) != NULL; number++) {
-        text_addf(&text, "%s\n", number == 5 ? server->postmaster.socket_dir : line);
+        text_addf(&text, "%s\n", number == 5 ? socket_dir : line);
     }
     return file_replace(path, changed, text.length, 0600, err);
 }
@@ -306,20 +286,21 @@ static enum status write_pid_file(const struct server *server, const char *shado
 /* pg_upgrade takes a socket directory such as "." for the name of a host. So it gets a shadow of
  * the data directory, which consists of links and says it better. */
 static enum status run_check(
-    const struct server *server, const struct upgrade_facts *facts, struct err *err)
+    const struct upgrade *upgrade, const struct upgrade_facts *facts, struct err *err)
 {
-    const struct upgrade *upgrade = server->upgrade;
     char shadow[UPGRADE_PATH_SIZE + 8];
+    struct postmaster postmaster;
     struct err why;
     enum status status;
 
-    if (!server->postmaster.has_relative_socket) {
+    if (server_read_pid(upgrade->old_data, &postmaster, &why) != STATUS_OK ||
+        !postmaster.has_relative_socket) {
         return run_pg_upgrade(upgrade, facts, upgrade->old_data, "--check", err);
     }
     (void)snprintf(shadow, sizeof shadow, "%s/shadow", upgrade->new_data);
     status = file_make_dirs(shadow, 0700, err);
     status = status != STATUS_OK ? status : dirs_each(upgrade->old_data, link_entry, shadow, err);
-    status = status != STATUS_OK ? status : write_pid_file(server, shadow, err);
+    status = status != STATUS_OK ? status : write_pid_file(postmaster.socket_dir, shadow, err);
     status = status != STATUS_OK ? status : run_pg_upgrade(upgrade, facts, shadow, "--check", err);
     return file_remove_tree(shadow, status == STATUS_OK ? err : &why) == STATUS_OK ||
                    status != STATUS_OK
@@ -330,37 +311,23 @@ static enum status run_check(
 enum status upgrade_make_new(const struct upgrade *upgrade, struct err *err)
 {
     struct upgrade_facts facts;
-    struct server server;
-    enum status status = survey_find(upgrade, false, &server, err);
+    enum status status = upgrade_ask(upgrade, &facts, err);
 
-    status = status != STATUS_OK ? status : ask_facts(&server, &facts, err);
     status = status != STATUS_OK ? status : dirs_make(upgrade->new_data, upgrade->old_data, err);
     status = status != STATUS_OK ? status : enter_parent(upgrade, err);
-    status = status != STATUS_OK ? status : run_initdb(&server, &facts, err);
-    return status != STATUS_OK ? status : put_parameters(&server, err);
+    status = status != STATUS_OK ? status : run_initdb(upgrade, &facts, err);
+    return status != STATUS_OK ? status : put_parameters(upgrade, err);
 }
 
 enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
 {
     struct upgrade_facts facts;
-    struct server server;
 
-    if (survey_find(upgrade, false, &server, err) != STATUS_OK ||
-        survey_check(&server, err) != STATUS_OK || ask_facts(&server, &facts, err) != STATUS_OK ||
+    if (survey_check(upgrade, err) != STATUS_OK || upgrade_ask(upgrade, &facts, err) != STATUS_OK ||
         upgrade_make_new(upgrade, err) != STATUS_OK) {
         return err->status = STATUS_INVALID; /* There are no logs to keep. */
     }
-    return run_check(&server, &facts, err);
-}
-
-enum status upgrade_begin(
-    const struct upgrade *upgrade, struct upgrade_facts *facts, struct err *err)
-{
-    struct server server;
-    enum status status = survey_find(upgrade, false, &server, err);
-
-    status = status != STATUS_OK ? status : ask_facts(&server, facts, err);
-    return status != STATUS_OK ? status : survey_smooth(&server, err);
+    return run_check(upgrade, &facts, err);
 }
 
 enum status upgrade_stop(const struct upgrade *upgrade, struct err *err)
@@ -428,27 +395,15 @@ static enum status set_timeline(const struct upgrade *upgrade, uint32_t timeline
     /* Only a start writes the parameters into the control file again. It opens no table. */
     static const char start[] =
         "exec \"$0/postgres\" --single -D \"$1\" -c shared_preload_libraries= template1 </dev/null";
-    char output[OUTPUT_SIZE];
-    char segment[32];
-    enum status status;
+    const char *segment = DIRS_PATH("%08X0000000000000001", timeline);
+    const char *path = DIRS_PATH("%s/pg_wal/%08X.history", upgrade->new_data, timeline);
+    const char *reset[] = {
+        DIRS_PATH("%s/pg_resetwal", upgrade->new_programs), "-l", segment, upgrade->new_data, NULL};
+    const char *shell[] = {"/bin/sh", "-c", start, upgrade->new_programs, upgrade->new_data, NULL};
+    enum status status = upgrade_run_program(reset, err);
 
-    (void)snprintf(segment, sizeof segment, "%08X0000000000000001", timeline);
-    status = run(
-        (const char *[]){
-            DIRS_PATH("%s/pg_resetwal", upgrade->new_programs), "-l", segment, upgrade->new_data,
-            NULL},
-        output, err);
-    status = status != STATUS_OK
-                 ? status
-                 : file_replace(
-                       DIRS_PATH("%s/pg_wal/%08X.history", upgrade->new_data, timeline), history,
-                       sizeof history - 1, 0600, err);
-    return status != STATUS_OK
-               ? status
-               : run(
-                     (const char *[]){
-                         "/bin/sh", "-c", start, upgrade->new_programs, upgrade->new_data, NULL},
-                     output, err);
+    status = status != STATUS_OK ? status : file_replace(path, history, strlen(history), 0600, err);
+    return status != STATUS_OK ? status : upgrade_run_program(shell, err);
 }
 
 /* The files of the node take their place. */

@@ -16,24 +16,22 @@
 #include "cli/upgrade/upgrade.h"
 #include "conf/conf.h"
 
+/* The program takes as long as the data need. REFUSED if it fails. */
+MUST_CHECK enum status upgrade_run_program(const char *const argv[], struct err *err);
+
 /* Sets what is known of the old version, and clears the rest. Its programs are "" if they are gone.
- */
+ * `upgrade` borrows from `conf`. */
 void upgrade_find_old(const struct conf_postgresql *conf, struct upgrade *upgrade);
 
-/*
- * Finds the programs of both versions, and their data directories. The new ones can be NULL. Then
- * the programs are those of the packages, and dirs_find() names the data. `upgrade` borrows from
- * `conf`.
- */
+/* After that, finds the version `upgrade->to`. Its directories can be NULL. Then the programs are
+ * those of the packages, and dirs_find() names the data. */
 MUST_CHECK enum status upgrade_find(
-    const struct conf_postgresql *conf, uint32_t to, const char *new_programs, const char *new_data,
-    struct upgrade *upgrade, struct err *err);
+    const char *new_programs, const char *new_data, struct upgrade *upgrade, struct err *err);
 
 /* The same after the upgrade, when `now` are the settings. The old data and programs may be gone,
  * or only in part: somebody removes them, and the power is lost. */
 MUST_CHECK enum status upgrade_find_again(
-    const struct conf_postgresql *conf, const struct conf_postgresql *now, uint32_t to,
-    struct upgrade *upgrade, struct err *err);
+    const struct conf_postgresql *now, struct upgrade *upgrade, struct err *err);
 
 /* Makes the new directory, which must not exist. PostgreSQL runs meanwhile. */
 MUST_CHECK enum status upgrade_make_new(const struct upgrade *upgrade, struct err *err);
@@ -48,8 +46,7 @@ struct upgrade_facts {
     uint32_t timeline;   /* On which the new version begins; 0: as pg_upgrade leaves it. */
 };
 
-/* Asks the old server, and makes its databases ready for pg_upgrade. */
-MUST_CHECK enum status upgrade_begin(
+MUST_CHECK enum status upgrade_ask(
     const struct upgrade *upgrade, struct upgrade_facts *facts, struct err *err);
 
 /* Stops the PostgreSQL that has the old or the new data, if one runs. */

@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock_sys.h"
+#include "cli/kit/meet/meeting.h"
 #include "tests/lib/test.h"
 
 #define PORT 22230 /* Of 127.0.0.1, where no other test listens. */
@@ -36,19 +36,12 @@ static void told(void *owner, const struct handout_item *item, const char *addre
     }
 }
 
-static atomic_bool listens;
-
-static void ready(const struct handout *handout)
-{
-    (void)handout;
-    atomic_store(&listens, true);
-}
-
 struct world {
     struct handout_item items[2];
     struct handout handout;
     char code[HANDOUT_CODE_SIZE];
-    enum status status;
+    struct giver *giver;
+    atomic_bool ends;
     struct err err;
     pthread_t thread;
 };
@@ -57,40 +50,34 @@ static void *give(void *argument)
 {
     struct world *world = argument;
 
-    world->status = handout_give(&world->handout, &world->err);
+    while (!atomic_load(&world->ends) || !world->items[0].is_taken) { /* Or `timeout` ends us. */
+        handout_serve(world->giver, clock_boot_ms() + 10);
+    }
     return NULL;
 }
 
 /* The second node comes from an address that nobody here has. */
-static void begin(struct world *world, const char *text, uint32_t items, uint64_t timeout_ms)
+static void begin(struct world *world, const char *text, uint32_t items)
 {
     *world = (struct world){
         .items =
             {{.name = "n1", .address = "127.0.0.1", .text = text},
                     {.name = "n2", .address = "10.9.9.9", .text = "other"}},
-        .handout =
-            { .address = "127.0.0.1",
-                    .port = PORT,
-                    .item_count = items,
-                    .timeout_ms = timeout_ms,
-                    .ready = ready,
-                    .told = told},
+        .handout = { .address = "127.0.0.1", .port = PORT,                     .item_count = items, .told = told},
     };
     atomic_store(&refusals, 0);
     handout_make_code(world->code);
     world->handout.code = world->code;
     world->handout.items = world->items;
-    atomic_store(&listens, false);
+    test_ok(handout_open(&world->handout, &world->giver, &world->err), &world->err);
     assert_int_equal(pthread_create(&world->thread, NULL, give, world), 0);
-    while (!atomic_load(&listens)) { /* `timeout` ends us if it never does. */
-        (void)poll(NULL, 0, 1);
-    }
 }
 
-static void end(struct world *world, enum status expected)
+static void end(struct world *world)
 {
+    atomic_store(&world->ends, true);
     assert_int_equal(pthread_join(world->thread, NULL), 0);
-    assert_int_equal(world->status, expected);
+    handout_close(world->giver);
 }
 
 static enum status keep(void *owner, char *text, struct err *err)
@@ -126,9 +113,9 @@ static void test_large_settings_arrive_whole(void **state)
 
     (void)state;
     memset(text, 'x', sizeof text - 1);
-    begin(&world, text, 1, 20000);
+    begin(&world, text, 1);
     test_ok(fetch(world.code, keep, text, &err), &err);
-    end(&world, STATUS_OK);
+    end(&world);
 }
 
 static void test_dashes_and_capitals_do_not_matter(void **state)
@@ -138,7 +125,7 @@ static void test_dashes_and_capitals_do_not_matter(void **state)
     struct err err;
 
     (void)state;
-    begin(&world, "text", 1, 20000);
+    begin(&world, "text", 1);
     for (size_t i = 0, j = 0; world.code[i] != '\0'; i++) {
         const char letter = world.code[i];
 
@@ -147,7 +134,7 @@ static void test_dashes_and_capitals_do_not_matter(void **state)
         }
     }
     test_ok(fetch(typed, keep, "text", &err), &err);
-    end(&world, STATUS_OK);
+    end(&world);
 }
 
 static void test_a_wrong_code_gets_nothing_and_does_no_harm(void **state)
@@ -157,13 +144,13 @@ static void test_a_wrong_code_gets_nothing_and_does_no_harm(void **state)
     struct err err;
 
     (void)state;
-    begin(&world, "text", 1, 20000);
+    begin(&world, "text", 1);
     memcpy(wrong, world.code, sizeof wrong);
     wrong[18] = wrong[18] == 'a' ? 'b' : 'a';
     assert_int_equal(fetch(wrong, keep, "text", &err), STATUS_REFUSED);
     assert_non_null(strstr(err.text, "the code is wrong"));
     test_ok(fetch(world.code, keep, "text", &err), &err);
-    end(&world, STATUS_OK);
+    end(&world);
     assert_int_equal(atomic_load(&refusals), 1);
     assert_string_equal(refused_why, "wrong code");
 }
@@ -174,11 +161,11 @@ static void test_a_machine_that_could_not_keep_them_comes_again(void **state)
     struct err err;
 
     (void)state;
-    begin(&world, "text", 1, 20000);
+    begin(&world, "text", 1);
     assert_int_equal(fetch(world.code, keep_nothing, "text", &err), STATUS_IO);
     assert_string_equal(err.text, "the disk is full");
     test_ok(fetch(world.code, keep, "text", &err), &err);
-    end(&world, STATUS_OK);
+    end(&world);
 }
 
 /* The stranger wakes the other side, which then looks at its clock. */
@@ -195,25 +182,46 @@ static void test_a_machine_may_take_long_to_keep_them(void **state)
     struct err err;
 
     (void)state;
-    begin(&world, "text", 1, 600000);
+    begin(&world, "text", 1);
     test_ok(fetch(world.code, keep_slowly, "text", &err), &err);
-    end(&world, STATUS_OK);
+    end(&world);
 }
 
-static void test_each_node_gets_its_settings_once_and_the_code_expires(void **state)
+static void test_each_node_gets_its_settings_once(void **state)
 {
     struct world world;
     struct err err;
 
     (void)state;
-    begin(&world, "text", 2, 1500);
+    begin(&world, "text", 2);
     test_ok(fetch(world.code, keep, "text", &err), &err);
     assert_int_equal(fetch(world.code, keep, "text", &err), STATUS_REFUSED);
     assert_non_null(strstr(err.text, "n1 has its settings already"));
-    atomic_fetch_add(&now_ms, 1500);
-    end(&world, STATUS_TIMEOUT);
+    end(&world);
     assert_true(world.items[0].is_taken);
     assert_false(world.items[1].is_taken);
+}
+
+static const char *let_time_pass(void *owner, const char *name)
+{
+    (void)owner;
+    (void)name;
+    atomic_fetch_add(&now_ms, MEETING_MS);
+    return NULL;
+}
+
+static void test_the_code_expires(void **state)
+{
+    struct meeting meeting = {.address = "127.0.22.23"}; /* No other test listens there. */
+    const struct meeting_call call = {.command = "join", .excuse = let_time_pass};
+    struct err err;
+
+    (void)state;
+    meeting_add(&meeting, "n2", "127.0.0.1", "text");
+    assert_int_equal(meeting_open(&meeting, &call, &err), STATUS_TIMEOUT);
+    assert_non_null(strstr(err.text, "n2 has not come, and the code has expired"));
+    assert_int_equal(
+        handout_fetch(meeting.address, HANDOUT_PORT, meeting.code, NULL, NULL, &err), STATUS_IO);
 }
 
 static void test_silent_strangers_keep_nobody_out(void **state)
@@ -225,13 +233,13 @@ static void test_silent_strangers_keep_nobody_out(void **state)
     struct err err;
 
     (void)state;
-    begin(&world, "text", 1, 20000);
+    begin(&world, "text", 1);
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         fds[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
         assert_int_equal(connect(fds[i], (const struct sockaddr *)&address, sizeof address), 0);
     }
     test_ok(fetch(world.code, keep, "text", &err), &err);
-    end(&world, STATUS_OK);
+    end(&world);
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         (void)close(fds[i]);
     }
@@ -245,7 +253,8 @@ int main(void)
         cmocka_unit_test(test_a_wrong_code_gets_nothing_and_does_no_harm),
         cmocka_unit_test(test_a_machine_that_could_not_keep_them_comes_again),
         cmocka_unit_test(test_a_machine_may_take_long_to_keep_them),
-        cmocka_unit_test(test_each_node_gets_its_settings_once_and_the_code_expires),
+        cmocka_unit_test(test_each_node_gets_its_settings_once),
+        cmocka_unit_test(test_the_code_expires),
         cmocka_unit_test(test_silent_strangers_keep_nobody_out),
     };
 

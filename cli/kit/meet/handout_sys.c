@@ -31,7 +31,6 @@
 
 #define VISITORS_MAX 64
 #define TALK_MS      20000 /* A visit may take this long until it gets settings, as may the fetch. */
-#define LOOK_MS      2000
 #define LINE_SIZE    512
 #define REFUSALS_MAX 20 /* So many are told. Strangers must not fill the screen. */
 #define DONE         "done\n"
@@ -226,10 +225,6 @@ static enum status open_port(const struct handout *handout, int *fd, struct err 
         bind(*fd, (struct sockaddr *)&address, size) != 0 || listen(*fd, VISITORS_MAX) != 0) {
         const int why = errno;
 
-        if (*fd != -1) {
-            (void)close(*fd);
-            *fd = -1;
-        }
         return ERR(
             err, IO, "could not listen at %s, port %u: %s%s", handout->address,
             (unsigned)handout->port, strerror(why),
@@ -370,18 +365,7 @@ static void talk(struct giver *giver, struct visitor *visitor)
     }
 }
 
-static bool is_finished(const struct handout *handout)
-{
-    uint32_t taken = 0;
-
-    for (uint32_t i = 0; i < handout->item_count; i++) {
-        taken += handout->items[i].is_taken;
-    }
-    return taken == handout->item_count;
-}
-
-/* One round: waits for something to happen, and deals with it. */
-static void serve(struct giver *giver, uint64_t end_ms)
+void handout_serve(struct giver *giver, uint64_t end_ms)
 {
     struct pollfd fds[VISITORS_MAX + 1] = {
         {.fd = giver->fd, .events = POLLIN}
@@ -414,58 +398,31 @@ static void serve(struct giver *giver, uint64_t end_ms)
     }
 }
 
-static void name_late(const struct handout *handout)
+enum status handout_open(struct handout *handout, struct giver **opened, struct err *err)
 {
-    for (uint32_t i = 0; i < handout->item_count && handout->late != NULL; i++) {
-        if (!handout->items[i].is_taken) {
-            handout->late(handout, &handout->items[i]);
-        }
-    }
-}
-
-enum status handout_give(struct handout *handout, struct err *err)
-{
-    const uint64_t end_ms = clock_boot_ms() + handout->timeout_ms;
-    uint64_t late_ms = clock_boot_ms() + HANDOUT_LATE_MS;
-    uint64_t look_ms = handout->look == NULL ? end_ms : clock_boot_ms() + LOOK_MS;
-    struct giver *giver = calloc(1, sizeof *giver);
-    enum status status;
+    struct giver *giver = malloc(sizeof *giver);
 
     ASSERT(giver != NULL);
-    giver->handout = handout;
+    *giver = (struct giver){.handout = handout, .fd = -1};
     for (size_t i = 0; i < VISITORS_MAX; i++) {
         giver->visitors[i].channel.fd = -1;
     }
-    status = make_keys(handout->code, &giver->keys, err);
-    if (status == STATUS_OK) {
-        status = open_port(handout, &giver->fd, err);
-        if (status == STATUS_OK && handout->ready != NULL) {
-            handout->ready(handout);
-        }
-        while (status == STATUS_OK && !is_finished(handout)) {
-            serve(giver, u64_min(end_ms, u64_min(late_ms, look_ms)));
-            if (handout->look != NULL && clock_boot_ms() >= look_ms) {
-                handout->look(handout);
-                look_ms = clock_boot_ms() + LOOK_MS;
-            }
-            if (clock_boot_ms() >= late_ms) {
-                late_ms = clock_boot_ms() + HANDOUT_AGAIN_MS;
-                name_late(handout);
-            }
-            if (clock_boot_ms() >= end_ms && !is_finished(handout)) {
-                status = ERR(err, TIMEOUT, "the code has expired");
-            }
-        }
-        if (giver->fd > 0) {
-            (void)close(giver->fd);
-        }
+    *opened = giver;
+    return make_keys(handout->code, &giver->keys, err) == STATUS_OK
+               ? open_port(handout, &giver->fd, err)
+               : err->status;
+}
+
+void handout_close(struct giver *giver)
+{
+    if (giver->fd != -1) {
+        (void)close(giver->fd);
     }
     for (size_t i = 0; i < VISITORS_MAX; i++) {
         channel_close(&giver->visitors[i].channel);
     }
     tls_keys_destroy(giver->keys);
     free(giver);
-    return status;
 }
 
 /* --- The one that takes --- */

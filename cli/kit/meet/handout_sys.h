@@ -25,8 +25,6 @@
 #define HANDOUT_CODE_MIN      16 /* Letters of a code from a file, ... */
 #define HANDOUT_CODE_MAX      256
 #define HANDOUT_PASSWORD_SIZE 33 /* 160 random bits */
-#define HANDOUT_LATE_MS       10000
-#define HANDOUT_AGAIN_MS      60000
 #define HANDOUT_BYTES_MAX     ((size_t)2 << 20)
 
 /* A new code. If the kernel has no random bytes, the process ends. */
@@ -52,20 +50,20 @@ struct handout {
     uint16_t port;
     struct handout_item *items;
     uint32_t item_count;
-    uint64_t timeout_ms;
-    void (*ready)(const struct handout *handout); /* Machines can come from now on. Or NULL. */
     /* Somebody came. `item` is the node that has its settings now, or NULL if he was refused. */
     void (*told)(
         void *owner, const struct handout_item *item, const char *address, const char *why);
-    /* This node has not come after HANDOUT_LATE_MS, and after each HANDOUT_AGAIN_MS. Or NULL. */
-    void (*late)(const struct handout *handout, const struct handout_item *item);
-    /* Every few seconds it may mark items as taken whose nodes need not come. Or NULL. */
-    void (*look)(struct handout *handout);
     void *owner;
 };
 
-/* Waits until each item is taken. TIMEOUT if this takes too long. */
-MUST_CHECK enum status handout_give(struct handout *handout, struct err *err);
+/* Machines can come from now on. Always call handout_close() afterwards. */
+struct giver;
+MUST_CHECK enum status handout_open(
+    struct handout *handout, struct giver **opened, struct err *err);
+void handout_close(struct giver *giver);
+
+/* One round: waits for something to happen, at most until `end_ms`, and deals with it. */
+void handout_serve(struct giver *giver, uint64_t end_ms);
 
 /* Keeps what was fetched. Only if the status is OK, the other side counts it as taken. */
 typedef enum status handout_keep(void *owner, char *text, struct err *err);

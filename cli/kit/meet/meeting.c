@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/clock_sys.h"
 #include "base/name.h"
 #include "cli/kit/await.h"
 #include "cli/kit/place_sys.h"
@@ -10,6 +11,7 @@
 #include "cli/prompt_sys.h"
 
 #define NAMES_SIZE 400
+#define LOOK_MS    2000
 #define POLL_MS    500
 
 enum status meeting_read_code(struct meeting *meeting, struct err *err)
@@ -66,12 +68,6 @@ void meeting_tell_all(struct meeting *meeting, const char *text)
     }
 }
 
-struct host {
-    struct meeting *meeting;
-    const struct meeting_call *call; /* NULL at a later meeting. */
-    const char *help;
-};
-
 /* "n2, n3 and n4". Returns how many guests have not come. */
 static uint32_t name_missing(const struct meeting *meeting, char names[NAMES_SIZE])
 {
@@ -92,22 +88,21 @@ static uint32_t name_missing(const struct meeting *meeting, char names[NAMES_SIZ
     return missing;
 }
 
-static void say_what_to_do(const struct handout *handout)
+static void say_what_to_do(const struct meeting *meeting, const struct meeting_call *call)
 {
-    const struct host *host = handout->owner;
-    const bool has_file = host->meeting->code_file != NULL;
+    const bool has_file = meeting->code_file != NULL;
     char names[NAMES_SIZE];
 
-    (void)name_missing(host->meeting, names);
+    (void)name_missing(meeting, names);
     (void)printf(
         "Run this on %s within %u minutes:\n\n    sudo " CTL_NAME " %s %s%s\n\n%s", names,
-        MEETING_MINUTES, host->call->command, handout->address, has_file ? " --code-file FILE" : "",
-        host->call->remark == NULL ? "" : host->call->remark);
+        MEETING_MINUTES, call->command, meeting->address, has_file ? " --code-file FILE" : "",
+        call->remark == NULL ? "" : call->remark);
     if (!has_file) {
-        (void)printf("It asks for this code: %s\n", handout->code);
+        (void)printf("It asks for this code: %s\n", meeting->code);
     }
-    if (!has_file && host->call->secret != NULL) {
-        (void)printf("Keep the code secret: it opens %s. Ctrl-C ends it.\n", host->call->secret);
+    if (!has_file && call->secret != NULL) {
+        (void)printf("Keep the code secret: it opens %s. Ctrl-C ends it.\n", call->secret);
     }
     (void)fflush(stdout);
 }
@@ -117,28 +112,29 @@ static void say_what_to_do(const struct handout *handout)
 static void say_who_came(
     void *owner, const struct handout_item *guest, const char *address, const char *why)
 {
-    const struct meeting_call *call = ((const struct host *)owner)->call;
+    const struct meeting_call *call = owner;
 
-    if (call != NULL && guest != NULL) {
+    if (call->arrived != NULL && guest != NULL) {
         (void)printf("%s %s.\n", guest->name, call->arrived);
-    } else if (call != NULL && call->secret != NULL) {
+    } else if (call->secret != NULL) {
         (void)printf("Somebody at %s was refused: %s.\n", address, why);
     }
     (void)fflush(stdout);
 }
 
-static void say_late(const struct handout *handout, const struct handout_item *guest)
+static void say_late(const struct meeting *meeting, const char *help)
 {
-    (void)printf("Waiting for %s. %s\n", guest->name, ((const struct host *)handout->owner)->help);
-    (void)fflush(stdout);
+    for (uint32_t i = 0; i < meeting->count; i++) {
+        if (!meeting->guests[i].is_taken) {
+            (void)printf("Waiting for %s. %s\n", meeting->guests[i].name, help);
+        }
+    }
 }
 
-static void excuse_guests(struct handout *handout)
+static void excuse_guests(struct meeting *meeting, const struct meeting_call *call)
 {
-    const struct meeting_call *call = ((const struct host *)handout->owner)->call;
-
-    for (uint32_t i = 0; i < handout->item_count && call != NULL && call->excuse != NULL; i++) {
-        struct handout_item *guest = &handout->items[i];
+    for (uint32_t i = 0; i < meeting->count && call->excuse != NULL; i++) {
+        struct handout_item *guest = &meeting->guests[i];
         const char *why = guest->is_taken ? NULL : call->excuse(call->owner, guest->name);
 
         if (why != NULL) {
@@ -149,37 +145,54 @@ static void excuse_guests(struct handout *handout)
     }
 }
 
-static enum status hold(struct host *host, uint64_t patience_ms, struct err *err)
+/* A later meeting has `help`, and an empty `call`. */
+static enum status hold(
+    struct meeting *meeting, struct meeting_call call, uint64_t patience_ms, const char *help,
+    struct err *err)
 {
-    struct meeting *meeting = host->meeting;
     struct handout handout = {
         .code = meeting->code,
         .address = meeting->address,
         .port = HANDOUT_PORT,
         .items = meeting->guests,
         .item_count = meeting->count,
-        .timeout_ms = patience_ms,
-        .ready = host->call != NULL ? say_what_to_do : NULL,
         .told = say_who_came,
-        .late = host->call != NULL ? NULL : say_late,
-        .look = excuse_guests,
-        .owner = host,
+        .owner = &call,
     };
+    struct await await = await_begin(NULL, patience_ms, 0);
     char names[NAMES_SIZE];
+    struct giver *giver;
+    enum status status;
 
     for (uint32_t i = 0; i < meeting->count; i++) {
         meeting->guests[i].is_taken = false;
     }
-    excuse_guests(&handout);
-    if (name_missing(meeting, names) == 0 || handout_give(&handout, err) == STATUS_OK) {
+    excuse_guests(meeting, &call);
+    if (name_missing(meeting, names) == 0) {
         return STATUS_OK;
     }
-    return err->status != STATUS_TIMEOUT
-               ? err->status
-               : ERR(err, TIMEOUT, "%s %s not come%s", names,
-                     name_missing(meeting, names) == 1 ? "has" : "have",
-                     host->call != NULL ? ", and the code has expired. Run this command again"
-                                        : "");
+    status = handout_open(&handout, &giver, err);
+    if (status == STATUS_OK && help == NULL) {
+        say_what_to_do(meeting, &call);
+    }
+    for (uint64_t look_ms = 0; status == STATUS_OK && name_missing(meeting, names) > 0;) {
+        if (clock_boot_ms() < look_ms) {
+            handout_serve(giver, look_ms);
+        } else if (clock_boot_ms() - await.since_ms >= patience_ms) {
+            status =
+                ERR(err, TIMEOUT, "%s %s not come%s", names,
+                    name_missing(meeting, names) == 1 ? "has" : "have",
+                    help == NULL ? ", and the code has expired. Run this command again" : "");
+        } else {
+            if (help != NULL && await_is_late(&await)) {
+                say_late(meeting, help);
+            }
+            excuse_guests(meeting, &call);
+            look_ms = clock_boot_ms() + LOOK_MS;
+        }
+    }
+    handout_close(giver);
+    return status;
 }
 
 enum status meeting_open(struct meeting *meeting, const struct meeting_call *call, struct err *err)
@@ -187,13 +200,13 @@ enum status meeting_open(struct meeting *meeting, const struct meeting_call *cal
     if (meeting->code[0] == '\0') {
         handout_make_code(meeting->code);
     }
-    return hold(&(struct host){.meeting = meeting, .call = call}, MEETING_MS, err);
+    return hold(meeting, *call, MEETING_MS, NULL, err);
 }
 
 enum status meeting_repeat(
     struct meeting *meeting, uint64_t patience_ms, const char *help, struct err *err)
 {
-    return hold(&(struct host){.meeting = meeting, .help = help}, patience_ms, err);
+    return hold(meeting, (struct meeting_call){.command = NULL}, patience_ms, help, err);
 }
 
 /* --- A guest --- */
