@@ -551,7 +551,7 @@ static enum status work_note_new(const struct upgrade_node *node, struct err *er
 
 static enum status work_history(const struct upgrade_node *node, struct err *err)
 {
-    return node->history == NULL ? STATUS_OK : swap_put_history(node->store, node->history, err);
+    return swap_put_history(node->store, node->history, err);
 }
 
 int upgrade_node_leave(struct upgrade_node *node, const struct node *config, bool reuses)
