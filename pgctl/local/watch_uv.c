@@ -61,7 +61,9 @@ struct sighting {
     bool adopts_foreign;    /* The server that the guard was asked to take over is a foreign one. */
     int32_t streaming_pid;  /* The receiver that says that it streams; 0: none does. */
     uint64_t streaming_ms;  /* Since when. */
-    bool ask_running;       /* postmaster.pid is being read. */
+    uint64_t follow_epoch;  /* That of the record, and since when. */
+    uint64_t follow_ms;
+    bool ask_running; /* postmaster.pid is being read. */
 };
 LOCAL_STATE(sighting);
 
@@ -70,6 +72,7 @@ LOCAL_STATE(sighting);
 #define TEMPLATE_MS          60000
 #define EAGER_MS             40
 #define EAGER_TICK_MS        4
+#define FIRST_WAL_MS         1000
 #define STREAMS_MS           5000
 #define AWAY_MS              5000 /* Enough for a pledge and a grant without a session. */
 
@@ -495,7 +498,23 @@ static void tend_server(struct local *local)
     }
 }
 
-static uint64_t tick_period(const struct local *local)
+/* A restarted primary takes no clients until its synchronous replicas say that they stream its WAL.
+ * With one look each second, the clients would wait for that second. */
+static bool awaits_first_wal(struct local *local)
+{
+    const struct pg_facts *facts = &local->facts;
+    struct sighting *sighting = local->sighting;
+
+    if (sighting->follow_epoch != facts->record.follow_epoch) {
+        sighting->follow_epoch = facts->record.follow_epoch;
+        sighting->follow_ms = clock_boot_ms();
+    }
+    return local->watch_up && facts->in_recovery &&
+           time_since(clock_boot_ms(), sighting->follow_ms) < FIRST_WAL_MS &&
+           (facts->record.marker_epoch < sighting->follow_epoch || !pg_is_streaming(facts));
+}
+
+static uint64_t tick_period(struct local *local)
 {
     if (local->status.server_pid != 0 && !local->watch_up && !local->watch_refused) {
         /* A server on its way up is asked often, one that is long in recovery less so. */
@@ -504,7 +523,8 @@ static uint64_t tick_period(const struct local *local)
     if (time_since(clock_boot_ms(), local->eager_ms) < EAGER_MS) {
         return EAGER_TICK_MS;
     }
-    return local->closely || local->busy ? LOCAL_TICK_CLOSE_MS : LOCAL_TICK_MS;
+    return awaits_first_wal(local) || local->closely || local->busy ? LOCAL_TICK_CLOSE_MS
+                                                                    : LOCAL_TICK_MS;
 }
 
 /* Keeps facts.watchdog_failed. It is called with each status of the guard, and each tick. */
