@@ -9,7 +9,7 @@ import re
 import time
 
 DAEMON_LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d),(\d{3}) \w+: (.*)")
-POSTGRES_LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)\.(\d{3}) UTC \[\d+\] \w+:\s+(.*)")
+POSTGRES_LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)\.(\d{3}) UTC \[\d+\] .*?[A-Z]+:\s+(.*)")
 EPOCH = re.compile(r"epoch (\d+): (.*)")
 
 # (name, pattern, must it be about a newer epoch)
