@@ -161,6 +161,17 @@ static void warn_of_slots(const struct node *leader, const struct standby_change
               "ahead of this cluster. The slots are then blocked; see \"A logical slot is lost\".");
 }
 
+static void tell_of_demotion(const struct standby_change *change)
+{
+    (void)printf("If the demotion cannot end, call it off with `promote-cluster`. While it is "
+                 "pending, a successor of the primary takes no writes.\n");
+    if (change->host != NULL && change->primary_slot_name == NULL) {
+        (void)printf("No slot will keep WAL for this cluster. Once the other one has a primary and "
+                     "a slot for it, run: " CTL_NAME
+                     " edit-config -s standby_cluster.primary_slot_name=SLOT\n");
+    }
+}
+
 int standby_run(struct ctl *ctl, const char *name, const struct standby_change *change)
 {
     const struct node *own;
@@ -209,6 +220,9 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
             "Warning: %s: %s\n", member_field(leader, "name"), member_field(leader, "problem"));
     }
     warn_of_slots(leader, change);
+    if (change->demotes) {
+        tell_of_demotion(change);
+    }
     (void)snprintf(
         question, sizeof question, "Are you sure you want to %s cluster %s?",
         change->demotes ? "demote" : "promote", member_field(cluster, "scope"));

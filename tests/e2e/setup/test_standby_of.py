@@ -103,6 +103,11 @@ def test_an_invitation_hides_no_line_by_which_nodes_log_in_without_a_password():
         one_server.wait_for_role([b1], "Standby Leader")
         assert lines_of(b1) == [for_a, for_b, *own]
 
+        demote = manual.here("pgbatonctl demote-cluster --host 10.0.0.2")
+        assert "No slot will keep WAL" in refuse(a1, demote, "n\n")
+        said = refuse(a1, f"{demote} --primary-slot-name cluster_a", "n\n")
+        assert "call it off with `promote-cluster`" in said and "No slot" not in said
+
         settings = a1.settings()
         settings["postgresql"]["pg_hba"] = own
         (a1.root / SETTINGS).write_text(yaml.safe_dump(settings))
