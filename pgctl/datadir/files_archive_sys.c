@@ -18,7 +18,7 @@
 #define STATUS_DIR "pg_wal/archive_status"
 #define READY      ".ready"
 #define DONE       ".done"
-#define NOTE_SIZE  64
+#define NOTE_SIZE  80
 
 /* Longer names are those of partial segments and of backups. Replay asks for neither. */
 static enum status keep_oldest(
@@ -301,27 +301,33 @@ enum status files_give_up_archiving(const struct files *files, uint32_t timeline
 }
 
 enum status files_write_unarchived(
-    const struct files *files, uint64_t data_dir_id, struct pg_position oldest, struct err *err)
+    const struct files *files, uint64_t data_dir_id, struct pg_position oldest, const char *gap,
+    struct err *err)
 {
     char text[NOTE_SIZE];
     const int length = snprintf(
-        text, sizeof text, "%016" PRIx64 " %" PRIx32 " %" PRIx64 "\n", data_dir_id, oldest.timeline,
-        oldest.lsn);
+        text, sizeof text, "%016" PRIx64 " %" PRIx32 " %" PRIx64 "%s%s\n", data_dir_id,
+        oldest.timeline, oldest.lsn, gap[0] == '\0' ? "" : " ", gap);
 
     return file_replace(files->unarchived_path, text, (size_t)length, 0600, err);
 }
 
 enum status files_read_unarchived(
-    const struct files *files, uint64_t data_dir_id, struct pg_position *oldest, struct err *err)
+    const struct files *files, uint64_t data_dir_id, struct pg_position *oldest,
+    char gap[WAL_SEGMENT_NAME_SIZE], struct err *err)
 {
     char text[NOTE_SIZE];
     char *rest = text;
     const enum status status = file_read(files->unarchived_path, text, sizeof text, NULL, err);
 
     *oldest = (struct pg_position){0};
+    gap[0] = '\0';
     if (status == STATUS_OK && strtoull(rest, &rest, 16) == data_dir_id) {
         oldest->timeline = (uint32_t)strtoul(rest, &rest, 16);
         oldest->lsn = strtoull(rest, &rest, 16);
+        rest += strspn(rest, " ");
+        rest[strcspn(rest, " \n")] = '\0';
+        text_copy_cut(gap, WAL_SEGMENT_NAME_SIZE, rest);
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

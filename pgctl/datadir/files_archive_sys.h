@@ -16,11 +16,13 @@ MUST_CHECK enum status files_find_waiting_segment(
     const struct files *files, bool *waits, struct err *err);
 
 /* The note of pg_facts.unarchived. The timeline that is read is 0 if there is no note, or if it is
- * about another data directory. */
+ * about another data directory. `gap` is the newest file that the archive has lost, or "". */
 MUST_CHECK enum status files_write_unarchived(
-    const struct files *files, uint64_t data_dir_id, struct pg_position oldest, struct err *err);
+    const struct files *files, uint64_t data_dir_id, struct pg_position oldest, const char *gap,
+    struct err *err);
 MUST_CHECK enum status files_read_unarchived(
-    const struct files *files, uint64_t data_dir_id, struct pg_position *oldest, struct err *err);
+    const struct files *files, uint64_t data_dir_id, struct pg_position *oldest,
+    char gap[WAL_SEGMENT_NAME_SIZE], struct err *err);
 
 enum files_wal_file {
     FILES_WAL_THERE,

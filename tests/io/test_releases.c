@@ -557,7 +557,8 @@ static void check_wal_notes(const struct stored *stored)
         return;
     }
     /* The archive of the recorded cluster has never taken a segment. */
-    test_ok(files_read_unarchived(&stored->files, data_dir_id, &oldest, &err), &err);
+    test_ok(files_read_unarchived(&stored->files, data_dir_id, &oldest, note, &err), &err);
+    assert_string_equal(note, "");
     assert_int_equal(oldest.timeline, 1);
     test_ok(file_read(stored->files.unarchived_path, note, sizeof note, NULL, &err), &err);
     assert_int_equal(oldest.lsn, strtoull(strrchr(note, ' '), NULL, 16));

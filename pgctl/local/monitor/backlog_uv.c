@@ -114,16 +114,24 @@ struct read_args {
     struct pg_position record_at;
     struct files_timelines timelines;
     char segment[WAL_SEGMENT_NAME_SIZE]; /* See files_find_unarchived(). */
+    char gap[WAL_SEGMENT_NAME_SIZE];
     enum files_wal_file wal_file;
     bool may_queue;
     bool has_queued;
 };
 
+/* A gap in the other site's WAL must hold up no demotion, even after a restart. */
+static const char *gap_to_keep(const struct backlog *backlog)
+{
+    return backlog->is_foreign ? "" : backlog->gap;
+}
+
 static enum status work_read(struct job *job, struct err *err)
 {
     struct read_args *args = job_args(job, sizeof *args);
 
-    return files_read_unarchived(&job->files, job->record.data_dir_id, &args->record_at, err);
+    return files_read_unarchived(
+        &job->files, job->record.data_dir_id, &args->record_at, args->gap, err);
 }
 
 static void after_read(struct local *local, struct job *job)
@@ -138,6 +146,8 @@ static void after_read(struct local *local, struct job *job)
     if (backlog->data_dir_id != local->facts.record.data_dir_id &&
         job->record.data_dir_id == local->facts.record.data_dir_id) {
         backlog->written = args->record_at;
+        memcpy(backlog->written_gap, args->gap, sizeof args->gap);
+        memcpy(backlog->gap, args->gap, sizeof args->gap);
         /* After a clone there is no note, and a switchover may come before the next news. */
         set_oldest(
             local, backlog->has_successor && !local->facts.writable ? local->slots.unarchived
@@ -149,7 +159,8 @@ static enum status work_write(struct job *job, struct err *err)
 {
     struct read_args *args = job_args(job, sizeof *args);
 
-    return files_write_unarchived(&job->files, job->record.data_dir_id, args->record_at, err);
+    return files_write_unarchived(
+        &job->files, job->record.data_dir_id, args->record_at, args->gap, err);
 }
 
 /* An older note does no harm, so the next one is the next attempt. */
@@ -159,6 +170,7 @@ static void after_write(struct local *local, struct job *job)
 
     local->backlog->is_running = false;
     local->backlog->written = args->record_at;
+    memcpy(local->backlog->written_gap, args->gap, sizeof args->gap);
     if (job->status != STATUS_OK) {
         log_debug("%s", job->err.text);
     }
@@ -170,6 +182,7 @@ static void submit(struct local *local, struct job *job)
 
     job->record.data_dir_id = local->facts.record.data_dir_id;
     args->record_at = local->facts.unarchived;
+    text_copy_cut(args->gap, sizeof args->gap, gap_to_keep(local->backlog));
     local->backlog->is_running = true;
     job_submit_aside(job);
 }
@@ -630,8 +643,11 @@ void backlog_watch(struct local *local)
     if (backlog->is_running || local->control.segment_bytes == 0) {
         return;
     }
-    if (!facts->writable) {
+    /* A replica does not see the backup that ends the gap. */
+    if (backlog->is_unused || (!facts->writable && local->following)) {
         backlog->gap[0] = '\0';
+    }
+    if (!facts->writable) {
         backlog->done_timeline = 0;
         backlog->refusal = BACKLOG_NO_REFUSAL;
         backlog->misses = 0;
@@ -647,7 +663,8 @@ void backlog_watch(struct local *local)
         return;
     } else if (
         facts->unarchived.timeline != backlog->written.timeline ||
-        facts->unarchived.lsn != backlog->written.lsn) {
+        facts->unarchived.lsn != backlog->written.lsn ||
+        !text_equal(gap_to_keep(backlog), backlog->written_gap)) {
         submit(local, job_new(local, work_write, after_write));
     } else if (
         is_primary(local) && time_since(clock_boot_ms(), backlog->asked_ms) >= pace_ms(local)) {
@@ -673,7 +690,7 @@ static void await_done(struct local *local)
         local_fail(
             local,
             "the archive may lack %s, so the other cluster would lose commits: make a new "
-            "backup, and restore it there",
+            "backup of this node, and restore it there",
             backlog->gap);
     } else if (backlog->done_timeline == local->facts.position.timeline) {
         backlog->next(local);

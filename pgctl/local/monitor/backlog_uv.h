@@ -36,8 +36,9 @@ struct backlog {
     bool cannot_queue;               /* An attempt at that has failed. */
     bool file_waits;                 /* `file` waits for that archiver, ... */
     char failed[WAL_SEGMENT_NAME_SIZE]; /* ... which has just failed with this one. */
-    bool is_foreign;  /* The backlog and its gap are from the time as a standby cluster. */
-    local_step *next; /* See backlog_await(). */
+    bool is_foreign; /* The backlog and its gap are from the time as a standby cluster. */
+    char written_gap[WAL_SEGMENT_NAME_SIZE]; /* The gap of the note on disk. */
+    local_step *next;                        /* See backlog_await(). */
 };
 
 /* Keeps facts.unarchived, and has a primary archive the backlog. It is called with each answer to

@@ -165,6 +165,13 @@ def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_back
     (lab.dir / "down").unlink()
     wait_until_archived(lab, fill_segment(lab), segments[1])
     lab.wait_for(lambda: f"up to {segments[0]}: make a new backup" in lab.ctl("list").stdout, "it")
+    lab.wait_for(lambda: segments[0] in (lab.nodes[primary].raft / "unarchived").read_text(), "the note")
+    for name in lab.nodes.keys() - {old, primary}:
+        lab.nodes[name].change_settings({"tags": {"nofailover": True}})
+        lab.ctl("reload", "demo", name, "--force")
+    lab.kill_node(primary)
+    lab.start(primary)
+    assert lab.wait_for_primary() == primary
     lab.patch_config({"standby_cluster": {"restore_command": f"cp {lab.dir}/archive/%f %p"}})
     lab.wait_for(lambda: "the other cluster would lose commits" in lab.ctl("list").stdout, "a refusal")
     lab.sql(primary, "INSERT INTO rows VALUES (3)")
