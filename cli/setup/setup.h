@@ -41,7 +41,7 @@ int source_bring(struct setup *job);
 /* Asks, and removes the data of an unfinished run. */
 int source_undo(struct setup *job);
 
-/* --- from_backup.c --- */
+/* --- from_backup_sys.c --- */
 
 /* Chooses the backup, and with it the version of PostgreSQL. Nothing changes. */
 int from_backup_choose(struct setup *job);

@@ -1,4 +1,4 @@
-"""`setup --from-backup` with what a release has put into an encrypted bucket, on a large machine."""
+"""`setup --from-backup` with what a release has put into an encrypted bucket from a large node."""
 
 import json
 import shutil
@@ -20,7 +20,8 @@ BUFFERS_KB = "SELECT setting::int * 8 FROM pg_settings WHERE name = 'shared_buff
 
 
 def labels(machine):
-    [stanza] = json.loads(as_postgres(machine, "pgbackrest", "--stanza=ha", "--output=json", "info"))
+    info = as_postgres(machine, "pgbackrest", "--stanza=ha", "--output=json", "info")
+    [stanza] = json.loads(info)
     return {backup["label"] for backup in stanza["backup"]}
 
 
