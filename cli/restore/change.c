@@ -510,6 +510,10 @@ static int resume(void *job)
         "The data of before are in \"%s%s\". When you no longer need them, run on this node: "
         "sudo " CTL_NAME " restore --done\n",
         restore->data, restore->facts.out);
+    if (restore->recovery.plan.pages == RECOVERY_PAGES_DAMAGED) {
+        (void)printf(
+            "Warning: keep them for now, because the restored data may have damaged pages\n");
+    }
     if (!is_undo(restore)) {
         (void)printf("To go back to them, run on this node: sudo " CTL_NAME " restore --undo\n");
     }

@@ -324,6 +324,22 @@ static int stay(const struct request *request, struct restore *restore)
 
 /* --- A second run --- */
 
+static int tell_undo(const struct restore *restore)
+{
+    if (text_equal(restore->what, RESTORE_UNDO)) {
+        (void)printf("An earlier undo has not ended, and --undo goes on with it\n");
+    } else {
+        (void)printf(
+            "A restore has not ended, and --undo %s\n"
+            "To finish it instead, run on this node: sudo " CTL_NAME " restore --to '%s'\n",
+            change_has_served(restore)
+                ? "goes back to the data of before. Each commit to the restored data will be gone"
+                : "calls it off. The cluster then goes on with the data that it had",
+            restore->what);
+    }
+    return CTL_OK;
+}
+
 /* A run that broke off beside the cluster has changed nothing, so the next one asks anew. */
 static int look_for_earlier_run(const struct request *request, struct restore *restore)
 {
@@ -340,14 +356,17 @@ static int look_for_earlier_run(const struct request *request, struct restore *r
     if (restore->stage == RESTORE_SERVED && !member_flag(restore->cluster, "pause")) {
         return BEGIN_ANEW; /* That run only waits for the replicas. */
     }
-    if (!request->only_check && request->undo && change_has_served(restore)) {
+    if (request->only_check && request->undo) {
+        return tell_undo(restore);
+    }
+    if (request->undo && change_has_served(restore)) {
         (void)printf("The restored data have served, so that run ends before it is undone\n");
         return (request->force || prompt_confirm("Go on?")) && change_go_on(restore) == CTL_OK &&
                        find_cluster(restore, NULL) == CTL_OK
                    ? BEGIN_ANEW
                    : CTL_FAILED;
     }
-    if (!request->only_check && request->undo && restore->stage != RESTORE_SERVED) {
+    if (request->undo && restore->stage != RESTORE_SERVED) {
         return change_call_off(restore);
     }
     return ctl_error(

@@ -42,11 +42,16 @@ enum status coming_discard(struct restore *restore, struct err *err)
 
 enum status coming_recover(struct restore *restore, struct err *err)
 {
+    const struct recovery_plan *plan = &restore->recovery.plan;
     enum status status;
 
-    if (restore->recovery.target.kind != RECOVERY_LATEST ||
-        restore->recovery.use != RECOVERY_COPY) {
-        serving_archive(restore);
+    /* The plan has checked `latest`, but the question may have waited for a long time. */
+    if (restore->recovery.target.kind != RECOVERY_LATEST) {
+        (void)serving_archive(restore);
+    } else if (
+        restore->recovery.use != RECOVERY_COPY && plan->line == plan->timeline &&
+        !serving_archive(restore)) {
+        return ERR(err, REFUSED, "`latest` would lose commits. Mend the archiving, or give a time");
     }
     if (restore->recovery.use == RECOVERY_COPY) {
         return recovery_run(&restore->recovery, err);

@@ -141,8 +141,13 @@ static enum status check_tablespaces(struct restore *restore, struct err *err)
     if (status != STATUS_OK || tablespaces.newer[0] == '\0') {
         return status;
     }
-    serving_archive(restore);
-    return scan_tablespaces(&restore->recovery, err);
+    (void)serving_archive(restore);
+    while (scan_tablespaces(&restore->recovery, err) != STATUS_OK) {
+        if (recovery_fall_back(&restore->recovery, err) != STATUS_OK) {
+            return err->status;
+        }
+    }
+    return STATUS_OK;
 }
 
 /* A copy is wanted most when the cluster is broken. Then the files and the archive tell. */
@@ -157,8 +162,8 @@ static enum status plan_recovery(struct restore *restore, struct err *err)
 {
     struct recovery *recovery = &restore->recovery;
 
-    if (recovery->target.kind == RECOVERY_LATEST && !restore->only_check) {
-        serving_archive(restore); /* The plan notes how far replay must get. */
+    if (recovery->target.kind == RECOVERY_LATEST) {
+        (void)serving_archive(restore); /* The plan fails if the archive lacks `written_lsn`. */
     }
     if (recovery_plan(recovery, err) != STATUS_OK ||
         (restore->only_check && check_tablespaces(restore, err) != STATUS_OK) ||

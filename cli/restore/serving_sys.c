@@ -222,20 +222,23 @@ static enum status await_archive(struct query *query, struct err *err)
     return err->status;
 }
 
-void serving_archive(const struct restore *restore)
+bool serving_archive(struct restore *restore)
 {
     struct query *query;
     struct err err;
+    bool is_done = false;
 
-    if (restore->recovery.live == NULL) {
-        return;
+    if (ask(restore, "SELECT pg_current_wal_insert_lsn() - '0/0'", &query, &err) == STATUS_OK) {
+        restore->recovery.plan.written_lsn = strtoull(query_value(query, 0, 0), NULL, 10);
+        is_done = query_run(query, SESSION_COMMIT_MESSAGE("'restore'"), &err) == STATUS_OK &&
+                  query_run(query, "SELECT pg_walfile_name(pg_switch_wal())", &err) == STATUS_OK &&
+                  await_archive(query, &err) == STATUS_OK;
     }
-    if (ask(restore, SESSION_COMMIT_MESSAGE("'restore'"), &query, &err) != STATUS_OK ||
-        query_run(query, "SELECT pg_walfile_name(pg_switch_wal())", &err) != STATUS_OK ||
-        await_archive(query, &err) != STATUS_OK) {
+    if (!is_done && restore->recovery.live != NULL) {
         (void)printf("The archive may lack the newest WAL of the cluster: %s\n", err.text);
     }
     query_close(query);
+    return is_done;
 }
 
 static void add_literal(struct text *sql, const char *value)
@@ -297,6 +300,6 @@ enum status serving_leave(struct restore *restore, struct err *err)
     (void)!ask(restore, "CHECKPOINT", &query, &ignored);
     query_close(query);
     facts->left_wall_ms = clock_wall_ms();
-    serving_archive(restore);
+    (void)serving_archive(restore);
     return serving_ask_roles(restore, err);
 }

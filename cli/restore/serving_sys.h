@@ -28,9 +28,10 @@ MUST_CHECK enum status serving_tell_slots(const struct restore *restore, struct 
 
 /*
  * Makes a commit, and waits until the archive has it. A recovery to a time ends only at a later
- * commit. If the primary or its archiver fails, this says so, and the restore goes on without them.
+ * commit. Sets the plan's `written_lsn`. If the primary or its archiver fails, this says so, and
+ * returns false. Replay finds out by itself whether it reaches a time or an LSN.
  */
-void serving_archive(const struct restore *restore);
+bool serving_archive(struct restore *restore);
 
 /* Fills `facts.roles`. */
 MUST_CHECK enum status serving_ask_roles(struct restore *restore, struct err *err);

@@ -38,7 +38,8 @@ uint64_t backups_segment_lsn(const char *name, uint32_t segment_bytes)
     return wal_segment_parse(name, shape, &at.timeline, &at.lsn) ? at.lsn : 0;
 }
 
-static void add_segment(struct backups_archive *archive, const char *name, uint64_t wall_ms)
+static void add_segment(
+    struct backups_archive *archive, const char *name, uint64_t wall_ms, bool is_damaged)
 {
     struct backups_run *run = &archive->runs[archive->run_count == 0 ? 0 : archive->run_count - 1];
     const uint64_t lsn = backups_segment_lsn(name, archive->segment_bytes);
@@ -47,9 +48,10 @@ static void add_segment(struct backups_archive *archive, const char *name, uint6
     if (!wal_segment_timeline(name, &timeline)) {
         return;
     }
-    if (run->timeline != timeline || run->end_lsn != lsn) {
+    if (run->timeline != timeline || run->end_lsn != lsn || run->is_damaged != is_damaged) {
         run = &archive->runs[archive->run_count++];
-        *run = (struct backups_run){.timeline = timeline, .begin_lsn = lsn};
+        *run =
+            (struct backups_run){.timeline = timeline, .is_damaged = is_damaged, .begin_lsn = lsn};
     }
     run->end_lsn = lsn + archive->segment_bytes;
     run->arrived_wall_ms = wall_ms;
@@ -61,19 +63,21 @@ static void read_entry(struct backups_archive *archive, const struct backups *ba
     const char *entry = archive->piece.text;
     const char *path = entry + strspn(entry, "{,\" \n");
     const char *time = strstr(entry, TIME_KEY);
+    const bool is_empty = strstr(entry, "\"size\":0,") != NULL;
     char name[BACKUPS_SEGMENT_SIZE];
 
     archive->has_ended = path[0] == '\0';
     archive->overflow = u64_max(archive->run_count, archive->history_count) == BACKUPS_RUNS_MAX;
-    if (archive->overflow || time == NULL || strstr(entry, "\"size\":0,") != NULL ||
-        strstr(entry, ".tmp\"") != NULL) {
+    if (archive->overflow || time == NULL || strstr(entry, ".tmp\"") != NULL) {
         return;
     }
-    if (strspn(path, BACKUPS_HEX) == 8 && text_starts_with(path + 8, ".history\"")) {
+    if (!is_empty && strspn(path, BACKUPS_HEX) == 8 && text_starts_with(path + 8, ".history\"")) {
         archive->histories[archive->history_count++] = (uint32_t)strtoul(path, NULL, 16);
-    } else if (backups_read_segment(path, name) && !backups_note_has(&backups->verified, name)) {
+    } else if (backups_read_segment(path, name)) {
         /* The listing drops the part of a second. */
-        add_segment(archive, name, strtoull(time + strlen(TIME_KEY), NULL, 10) * 1000 + 999);
+        add_segment(
+            archive, name, strtoull(time + strlen(TIME_KEY), NULL, 10) * 1000 + 999,
+            is_empty || backups_note_has(&backups->verified, name));
     }
 }
 
@@ -122,7 +126,8 @@ static void follow(
         if (run->timeline != part.timeline || begin_lsn >= end_lsn) {
             continue;
         }
-        if (begin_lsn > reach->end.lsn || !may_enter) {
+        if (begin_lsn > reach->end.lsn || run->is_damaged || !may_enter) {
+            reach->lacks_history = begin_lsn == reach->end.lsn && !run->is_damaged;
             reach->has_gap = true;
             reach->resume_lsn = begin_lsn;
         } else {

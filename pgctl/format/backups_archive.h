@@ -12,6 +12,7 @@
 /* Segments of one timeline without a hole. */
 struct backups_run {
     uint32_t timeline;
+    bool is_damaged; /* No recovery reads them, but they prove that the WAL goes on. */
     uint64_t begin_lsn;
     uint64_t end_lsn;
     uint64_t arrived_wall_ms; /* Of the last one. */
@@ -36,7 +37,7 @@ void backups_add_history(
     uint32_t timeline);
 
 /* Reads the next bytes of the listing into an `archive` that was zeroed before the first ones. A
- * segment counts as missing if it is empty, or if the last verification has refused it. */
+ * segment counts as damaged if it is empty, or if the last verification has refused it. */
 void backups_archive_read(
     struct backups_archive *archive, const struct backups *backups, const char *bytes,
     size_t count);
@@ -50,6 +51,7 @@ struct backups_reach {
     bool is_consistent;       /* The archive has the WAL from the backup's start to its stop. */
     bool has_gap;             /* The line has WAL beyond `end`, ... */
     uint64_t resume_lsn;      /* ... from here on. */
+    bool lacks_history;       /* The segment at `end` is there, but not its timeline's history. */
     struct pg_position end;   /* The beginning of the first segment that is missing. */
     uint64_t arrived_wall_ms; /* No commit before `end` is later; 0: no segment is there. */
 };

@@ -124,6 +124,9 @@ static void end_stretch(
                                     : !next->follows_gap &&
                                           (next->cluster != 0 || stretch->last->cluster != 0))) {
             wal_segment_print(reach->end.timeline, reach->end.lsn, shape, name);
+            if (reach->lacks_history) {
+                name[BACKUPS_TIMELINE_DIGITS] = '\0';
+            }
             backups_note_add(&windows->damage, name);
         }
     }

@@ -7,6 +7,8 @@
 #include "pgctl/format/backups_archive.h"
 #include "pgctl/pgctl.h"
 
+#define BACKUPS_TIMELINE_DIGITS 8 /* In `damage` a word of this length names a history file. */
+
 struct backups_sources {
     struct backups *backups; /* Its items get `lacks_wal`. */
     const struct backups_archive *archive;

@@ -174,6 +174,19 @@ static void test_a_hole_ends_a_window_at_its_last_commit(void **state)
     assert_string_equal(windows(), "[21 45][81 99]+");
 }
 
+static void test_a_damaged_last_segment_is_not_the_end_of_the_archive(void **state)
+{
+    back_up(1, 2);
+    archive(1, 2, 4);
+    list(",\"0000000100000000/000000010000000000000005-0d.gz\":{\"size\":0,\"time\":1}");
+    assert_string_equal(windows(), "[21 45] 000000010000000000000005");
+    begin(state);
+    back_up(1, 2);
+    backups_note_add(&world.backups.verified, "000000010000000000000005");
+    archive(1, 2, 5);
+    assert_string_equal(windows(), "[21 45] 000000010000000000000005");
+}
+
 static void test_wal_that_is_on_its_way_is_no_gap(void **state)
 {
     (void)state;
@@ -199,7 +212,7 @@ static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
     archive(2, 5, 20);
     world.sources.timeline = 2;
     world.sources.history = FORK_IN_5;
-    assert_string_equal(windows(), "[21 45] 000000020000000000000005");
+    assert_string_equal(windows(), "[21 45] 00000002");
     archive_history_2();
     assert_string_equal(windows(), "[21 209]+");
     world.sources.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000\n";
@@ -295,9 +308,9 @@ static void test_a_note_that_is_full_still_has_each_damaged_segment(void **state
     text_add(&text, "backup: 2026-002F, status: valid\n");
     assert_null(verify(output));
     archive(1, 2, 201);
-    assert_int_equal(world.archive.run_count, 2);
+    assert_int_equal(world.archive.run_count, 3);
     assert_int_equal(world.archive.runs[0].end_lsn, UINT64_C(3) * SEGMENT);
-    assert_int_equal(world.archive.runs[1].begin_lsn, UINT64_C(201) * SEGMENT);
+    assert_int_equal(world.archive.runs[2].begin_lsn, UINT64_C(201) * SEGMENT);
 }
 
 static void test_a_repair_comes_once_a_day_and_lets_nothing_expire(void **state)
@@ -399,6 +412,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_a_whole_archive_gives_one_open_window, begin),
         cmocka_unit_test_setup(test_a_hole_ends_a_window_at_its_last_commit, begin),
+        cmocka_unit_test_setup(test_a_damaged_last_segment_is_not_the_end_of_the_archive, begin),
         cmocka_unit_test_setup(test_wal_that_is_on_its_way_is_no_gap, begin),
         cmocka_unit_test_setup(test_each_time_is_judged_on_the_line_that_served_then, begin),
         cmocka_unit_test_setup(test_expired_wal_is_no_damage_but_that_of_a_backup_is, begin),

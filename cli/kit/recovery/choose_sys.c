@@ -120,6 +120,7 @@ struct choice {
     struct repository repository;
     struct backups backups;
     struct controldata control; /* Of `live`. */
+    struct backups_archive *archive;
     struct line line;
     char *history; /* Owned. It is that of `line`. */
     bool is_cut;   /* Behind this line the archive has the WAL of another server. */
@@ -129,6 +130,7 @@ struct choice {
 static enum status take_line(struct choice *choice, uint32_t timeline, struct err *err)
 {
     const char *live = choice->recovery->live;
+    struct backups_archive *archive = choice->archive;
 
     free(choice->history);
     choice->history = NULL;
@@ -141,6 +143,10 @@ static enum status take_line(struct choice *choice, uint32_t timeline, struct er
             err, "neither this machine nor the archive has the history of timeline %" PRIu32,
             timeline);
         return err->status;
+    }
+    /* timelines_lend() gives the recovery a history that only this node has. */
+    if (archive->history_count < BACKUPS_RUNS_MAX) {
+        archive->histories[archive->history_count++] = timeline;
     }
     choice->line.timeline = timeline;
     choice->line.history = timeline > 1 ? choice->history : "";
@@ -188,7 +194,7 @@ static enum status find_line(struct choice *choice, struct err *err)
     const struct recovery_target *target = &choice->recovery->target;
     struct recovery_plan *plan = &choice->recovery->plan;
 
-    if (plan->line != 0) {
+    if (plan->is_named) {
         return take_line(choice, plan->line, err);
     }
     if ((plan->timeline == 0 && find_present(choice, err) != STATUS_OK) ||
@@ -293,6 +299,8 @@ static enum status try_backup(
         return STATUS_OK;
     }
     reach = backups_reach(choice->line.archive, backup, plan->line, choice->line.history);
+    reach.has_gap |= target->kind == RECOVERY_LATEST && plan->line == plan->timeline &&
+                     reach.end.lsn <= plan->written_lsn;
     plan->least_lsn = target->kind == RECOVERY_LATEST ? reach.end.lsn - segment_bytes : 0;
     plan->closing_lsn = choice->end_lsn != 0 && reach.end.lsn >= choice->end_lsn && !choice->is_cut
                             ? (choice->end_lsn - 1) / segment_bytes * segment_bytes
@@ -312,16 +320,29 @@ static enum status try_backup(
             "the last WAL before it arrived at %s. Choose an earlier time, or repair the archive",
             recovery_print_time(recovery, reach.arrived_wall_ms * 1000, time));
     }
-    if (reach.end.timeline == plan->line && plan->line > backup->timeline &&
-        !backups_archive_has_history(choice->line.archive, plan->line)) {
-        err_add_context(err, "the archive lacks %08" PRIX32 ".history", plan->line);
-        return err->status;
-    }
     wal_segment_print(
         reach.end.timeline, reach.end.lsn, (struct wal_shape){.segment_bytes = segment_bytes},
         time);
     err_add_context(err, "a gap begins with the segment %s", time);
     return err->status;
+}
+
+static const struct backups_item *avoid_bad_pages(
+    struct choice *choice, const struct backups_item *backup, uint64_t wall_ms)
+{
+    const struct backups_item *sound;
+    struct err why;
+    bool avoids;
+
+    choice->line.wants_sound_pages = true;
+    sound = line_choose_backup(&choice->line, &choice->backups, wall_ms);
+    avoids = try_backup(choice, sound, &why) == STATUS_OK;
+    choice->recovery->plan.pages = avoids ? RECOVERY_PAGES_AVOIDED : RECOVERY_PAGES_DAMAGED;
+    (void)printf(
+        "The backup %s has damaged pages, %s\n", backup->label,
+        avoids ? "so the restore takes it only if an older sound backup fails"
+               : "and no sound backup reaches that point");
+    return avoids ? sound : backup;
 }
 
 static enum status choose_backup(struct choice *choice, struct err *err)
@@ -343,16 +364,9 @@ static enum status choose_backup(struct choice *choice, struct err *err)
         }
         backup = line_choose_backup(&choice->line, &choice->backups, wall_ms);
     }
-    if (backup != NULL && backup->has_bad_pages) {
-        const struct backups_item *sound;
-
-        choice->line.wants_sound_pages = true;
-        sound = line_choose_backup(&choice->line, &choice->backups, wall_ms);
-        sound = try_backup(choice, sound, err) == STATUS_OK ? sound : NULL;
-        (void)printf(
-            "The backup %s has damaged pages, and %s sound backup reaches that point\n",
-            backup->label, sound != NULL ? "an older" : "no");
-        backup = sound != NULL ? sound : backup;
+    plan->bytes = backup != NULL ? backup->bytes : 0;
+    if (backup != NULL && backup->has_bad_pages && plan->pages != RECOVERY_PAGES_DAMAGED) {
+        backup = avoid_bad_pages(choice, backup, wall_ms);
     }
     if (try_backup(choice, backup, err) != STATUS_OK || backup == NULL) {
         return err->status;
@@ -365,7 +379,7 @@ static enum status choose_backup(struct choice *choice, struct err *err)
     }
     text_copy_cut(plan->label, sizeof plan->label, backup->label);
     plan->major = backup->major;
-    plan->bytes = backup->bytes;
+    plan->bytes = u64_max(plan->bytes, backup->bytes); /* The last resort needs room too. */
     (void)printf(
         "It takes the backup %s of %" PRIu64 " MB, which ended at %s, and follows timeline %" PRIu32
         "\n",
@@ -388,6 +402,7 @@ static enum status choose(struct choice *choice, struct err *err)
             "repository is mounted",
             recovery->backup.stanza);
     }
+    choice->archive = &archive;
     choice->backups.segment_bytes =
         has_node ? choice->control.segment_bytes : choice->backups.segment_bytes;
     choice->line = (struct line){
@@ -413,12 +428,31 @@ static enum status choose(struct choice *choice, struct err *err)
     return find_line(choice, err) == STATUS_OK ? choose_backup(choice, err) : err->status;
 }
 
+/* Only a primary can renew the note of a verification. A file that is still damaged fails later. */
+static enum status doubt_verification(struct choice *choice, struct err *err)
+{
+    const bool has_primary = choice->recovery->plan.has_primary;
+
+    (void)printf(
+        "Warning: the last verification has found damage in%s. %s\n",
+        choice->backups.verified.words,
+        has_primary ? "After a repair, run `" CTL_NAME " backup verify` again"
+                    : "The restore tries these too, and needs them repaired");
+    if (has_primary) {
+        return err->status;
+    }
+    choice->backups.verified.words[0] = '\0';
+    backups_mark_broken(&choice->backups);
+    return choose(choice, err);
+}
+
 enum status recovery_plan(struct recovery *recovery, struct err *err)
 {
     struct choice choice = {.recovery = recovery, .repository.backup = recovery->backup};
     enum status status;
 
-    if (recovery->plan.label[0] == '\0') {
+    if (recovery->plan.major == 0) {
+        recovery->plan.has_primary = recovery->plan.timeline != 0;
         recovery->plan.is_named = recovery->plan.line != 0;
         tell_time(recovery);
     }
@@ -429,7 +463,28 @@ enum status recovery_plan(struct recovery *recovery, struct err *err)
         return err->status;
     }
     status = choose(&choice, err);
+    if (status == STATUS_NOT_FOUND && choice.backups.verified.words[0] != '\0') {
+        status = doubt_verification(&choice, err);
+    }
     free(choice.history);
     backups_free(&choice.backups);
     return status;
+}
+
+enum status recovery_fall_back(struct recovery *recovery, struct err *err)
+{
+    struct recovery_plan *plan = &recovery->plan;
+
+    if (plan->pages != RECOVERY_PAGES_AVOIDED ||
+        (err->status != STATUS_NOT_FOUND && err->status != STATUS_CORRUPT)) {
+        return err->status;
+    }
+    (void)printf(
+        "The sound backup fails: %s\nWarning: the restore goes on with the backup that has damaged "
+        "pages\n",
+        err->text);
+    plan->pages = RECOVERY_PAGES_DAMAGED;
+    plan->label[0] = '\0';
+    plan->last_lsn = 0;
+    return recovery_plan(recovery, err);
 }

@@ -34,6 +34,8 @@ static const char *const config_files[] = {
 /* What PostgreSQL logs, with lc_messages = C. */
 #define LOG_TOO_SHORT   "recovery ended before configured recovery target was reached"
 #define LOG_LAST_COMMIT "last completed transaction was at log time "
+#define LOG_NO_START    "could not locate required checkpoint record"
+#define LOG_NO_END      "WAL ends before "
 
 /* --- The configuration --- */
 
@@ -219,19 +221,22 @@ static uint64_t find_last_commit_us(const struct recovery *recovery)
                : 0;
 }
 
-static bool has_run_out(const struct recovery *recovery)
+static bool has_logged(const struct recovery *recovery, const char *words)
 {
-    return strstr(read_log(recovery, "200"), LOG_TOO_SHORT) != NULL;
+    return strstr(read_log(recovery, "200"), words) != NULL;
 }
 
 static enum status explain_end(const struct recovery *recovery, struct err *err)
 {
-    if (!has_run_out(recovery) ||
+    if (!has_logged(recovery, LOG_TOO_SHORT) ||
         (recovery->plan.closing_lsn == 0 &&
          scan_judge_end(recovery, find_last_commit_us(recovery), err) != STATUS_OK)) {
         (void)fputs(read_log(recovery, "8"), stderr);
     }
-    return ERR(err, IO, "the recovery has failed; the end of its log is above");
+    return has_logged(recovery, LOG_NO_START) || has_logged(recovery, LOG_NO_END)
+               ? ERR(err, CORRUPT,
+                     "the recovery has failed, because WAL of the backup is unreadable")
+               : ERR(err, IO, "the recovery has failed; the end of its log is above");
 }
 
 static enum status await_promotion(const struct recovery *recovery, struct err *err)
@@ -362,7 +367,7 @@ static enum status replay_to_target(struct recovery *recovery, struct err *err)
     const uint64_t commit_us = find_last_commit_us(recovery);
     char time[WHEN_SIZE];
 
-    if (status != STATUS_OK && has_run_out(recovery)) {
+    if (status != STATUS_OK && has_logged(recovery, LOG_TOO_SHORT)) {
         to_end.target.kind = RECOVERY_LATEST;
         status = scan_judge_end(recovery, commit_us, err);
         if (status != STATUS_OK && recovery->plan.closing_lsn != 0) {
@@ -411,18 +416,22 @@ static enum status make(struct recovery *recovery, struct err *err)
 enum status recovery_run(struct recovery *recovery, struct err *err)
 {
     const bool was_there = file_exists(recovery->dir);
-    enum status status;
     struct err why;
 
     if (!place_is_empty(recovery->dir)) {
         return ERR(err, INVALID, "\"%s\" is not empty; give a new directory", recovery->dir);
     }
-    status = make(recovery, err);
-
-    if (status != STATUS_OK &&
-        (recovery_discard(recovery, &why) != STATUS_OK ||
-         (!was_there && file_remove_tree(recovery->dir, &why) != STATUS_OK))) {
-        (void)ctl_fail(&why);
+    while (make(recovery, err) != STATUS_OK) {
+        /* recovery_ask() has entered the directory, and pgBackRest fails in one that is gone. */
+        (void)!chdir("/");
+        if (recovery_discard(recovery, &why) != STATUS_OK ||
+            (!was_there && file_remove_tree(recovery->dir, &why) != STATUS_OK)) {
+            (void)ctl_fail(&why);
+            return err->status;
+        }
+        if (recovery_fall_back(recovery, err) != STATUS_OK) {
+            return err->status;
+        }
     }
-    return status;
+    return STATUS_OK;
 }

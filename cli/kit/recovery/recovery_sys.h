@@ -36,12 +36,19 @@ struct recovery_plan {
     uint32_t timeline; /* The one on which the cluster writes. */
     uint32_t highest;  /* That one, or a higher one that the archive has. */
     bool is_named;     /* The user has chosen the line, so it may be that of another cluster. */
-    char label[40];    /* Of the backup. */
+    bool has_primary;  /* The caller has given `timeline`. */
+    enum recovery_pages {
+        RECOVERY_PAGES_SOUND,
+        RECOVERY_PAGES_AVOIDED, /* A newer backup with damaged pages is the last resort. */
+        RECOVERY_PAGES_DAMAGED
+    } pages;
+    char label[40]; /* Of the backup. */
     uint32_t major;
     uint64_t bytes;
     uint64_t start_lsn;
     uint64_t first_wall_ms; /* The earliest time that the backup reaches. */
     uint64_t least_lsn;     /* A replay to the archive's end gets beyond this; 0: not known. */
+    uint64_t written_lsn;   /* The primary's WAL reaches this far; 0: not known. */
     uint64_t closing_lsn;   /* The archive has the last segment of an abandoned line here; or 0. */
     uint64_t last_lsn;      /* Replay ends with this record; 0: the target decides. */
 };
@@ -71,6 +78,10 @@ const char *recovery_print_time(const struct recovery *recovery, uint64_t wall_u
 /* Fills the plan, and changes nothing. Its `line` and `timeline` may be given. If it has a backup
  * already, it gets an older one. Without `live` this needs no `programs`. */
 MUST_CHECK enum status recovery_plan(struct recovery *recovery, struct err *err);
+
+/* Takes the failure of the plan's backup in `err`. If a backup with damaged pages may get further,
+ * this plans with that one. Otherwise the failure stays. */
+MUST_CHECK enum status recovery_fall_back(struct recovery *recovery, struct err *err);
 
 /* Carries the plan out, in an empty or missing `dir`. Afterwards the server runs, on a timeline
  * above `highest`, and replay has left no database invalid. A failure leaves nothing behind. */

@@ -108,7 +108,7 @@ enum status scan_tablespaces(struct recovery *recovery, struct err *err)
         recovery->plan.least_lsn = 0;
     } else if (search.loses_commits) {
         return ERR(
-            err, REFUSED,
+            err, NOT_FOUND,
             "a tablespace%s%s is newer than the backup, and replay would write into its directory. "
             "Choose a time before CREATE TABLESPACE or after a later backup, or run pgBackRest on "
             "another machine",

@@ -7,7 +7,7 @@
 #include "cli/kit/recovery/recovery_sys.h"
 
 /* Before replay: sets the plan's `last_lsn` if replay could create a tablespace that this machine
- * uses. REFUSED if the target is behind that. Without `live` the backup must be in `dir`. */
+ * uses. NOT_FOUND if the target is behind that. Without `live` the backup must be in `dir`. */
 MUST_CHECK enum status scan_tablespaces(struct recovery *recovery, struct err *err);
 
 /* After replay: lowers the plan's `last_lsn` if replay has stopped within a DROP DATABASE, and

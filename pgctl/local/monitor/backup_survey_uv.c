@@ -362,8 +362,10 @@ void survey_collect(const struct survey *survey, const struct local *local, stru
     if (backups_note_next(&words, word, sizeof word) &&
         (survey_find_need(survey) != BACKUPS_NEED_NONE ||
          clock_boot_ms() < survey->warns_until_ms)) {
+        const char *file = strlen(word) == BACKUPS_TIMELINE_DIGITS ? "history file" : "segment";
+
         findings_add(
-            found, FINDING_BACKUP_DAMAGED, strchr(word, '-') != NULL ? "backup" : "segment", word);
+            found, FINDING_BACKUP_DAMAGED, strchr(word, '-') != NULL ? "backup" : file, word);
     } else if (windows->has_ended && survey->suspected.words[0] == '\0') {
         findings_add(found, FINDING_BACKUP_WINDOW_ENDED);
     }

@@ -6,7 +6,7 @@ import subprocess
 
 from lab import PATIENCE, Lab
 from test_restore import restore
-from test_restore_exact import copy_of, damaged, now, refusal, start_story
+from test_restore_exact import copy_of, damaged, now, start_story
 
 
 def test_commits_during_the_pause_of_a_restore_can_be_restored():
@@ -24,9 +24,8 @@ def test_commits_during_the_pause_of_a_restore_can_be_restored():
             int(re.search(r" at (\d+) before", history)[1]) / 1000, datetime.timezone.utc)
         assert copy_of(lab, between)[1] == [1]
         assert copy_of(lab, stop.isoformat())[1] == [1, 2]
-        assert copy_of(lab, now(lab))[1] == []
         with damaged(lab, "archive/*/*/*.history"):
-            assert re.search(r"lacks \w{8}.history", refusal(lab, now(lab), "--check"))
+            assert copy_of(lab, now(lab))[1] == []
 
 
 def test_a_late_yes_leaves_another_restore_alone():
@@ -37,5 +36,8 @@ def test_a_late_yes_leaves_another_restore_alone():
                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         assert any("Unlogged tables" in line for line in late.stdout)
         restore(lab, "n1", *words, "--force", status=1, env=["PGBATONCTL_KILL_AT=after:exchange"])
+        said = restore(lab, "n1", "--undo", "--check")
+        assert "--undo calls it off" in said
+        assert f"restore --to '{words[1]}'" in said
         assert "another restore has begun" in late.communicate("y\n", timeout=PATIENCE)[1]
         restore(lab, "n1", *words, "--force")

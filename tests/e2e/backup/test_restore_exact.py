@@ -60,7 +60,7 @@ def damaged(lab, pattern, text=None):
     """The first such file of the repository is missing meanwhile, or has this text."""
     path = min(lab.repository.path.glob(pattern))
     aside = path.rename(lab.dir / "aside")
-    if text:
+    if text is not None:
         path.write_text(text)
     try:
         yield
