@@ -11,19 +11,25 @@
 #include "ha/report/view.h"
 
 #define LOOK_EVERY_MS 5000
-#define WHOLE_EVERY   12 /* The looks in between are only at what changes quickly. */
+#define GLANCE_MS     100 /* `restore` waits until this daemon has noticed its end. */
+#define WHOLE_EVERY   12  /* The looks in between are only at what changes quickly. */
 
 static void work_look(uv_work_t *work)
 {
     struct machine_watch *watch = container_of(work, struct machine_watch, work);
 
+    restore_collect(&watch->places, &watch->restores);
+    if (watch->glances != 0) {
+        return;
+    }
     if (watch->looks++ % WHOLE_EVERY == 0 || watch->daemon_has_read) {
         machine_look(&watch->places, &watch->found);
     } else {
         machine_look_again(&watch->places, &watch->found);
     }
-    restore_collect(&watch->places, &watch->restores);
 }
+
+static void on_timer(uv_timer_t *timer);
 
 static void on_looked(uv_work_t *work, int status)
 {
@@ -32,10 +38,19 @@ static void on_looked(uv_work_t *work, int status)
 
     ASSERT(status == 0); /* It is never cancelled. */
     watch->is_looking = false;
-    machine_keep_in_use(
-        &watch->found, &daemon->machine, watch->daemon_has_read, watch->server_has_read);
-    daemon->machine = watch->found;
+    if (watch->glances == 0) {
+        machine_keep_in_use(
+            &watch->found, &daemon->machine, watch->daemon_has_read, watch->server_has_read);
+        daemon->machine = watch->found;
+    }
     daemon_report(daemon, TOPIC_RESTORE, &watch->restores);
+    /* libuv refuses only a timer that is being closed. */
+    if (findings_find(&watch->restores, FINDING_RESTORE_UNFINISHED, NULL) &&
+        uv_timer_start(&watch->timer, on_timer, GLANCE_MS, LOOK_EVERY_MS) == 0) {
+        watch->glances = (watch->glances + 1) % (LOOK_EVERY_MS / GLANCE_MS);
+    } else {
+        watch->glances = 0;
+    }
 }
 
 /* A look takes long if a disk hangs. The next one waits for it. */
@@ -50,11 +65,13 @@ static void on_timer(uv_timer_t *timer)
     if (watch->is_looking) {
         return;
     }
-    machine_find_places(&daemon->conf.conf, &daemon->effective->postgresql, &watch->places);
-    watch->daemon_has_read = watch->was_reloaded;
-    watch->was_reloaded = false;
-    watch->server_has_read = reload_wall_ms != watch->server_reload_wall_ms;
-    watch->server_reload_wall_ms = reload_wall_ms;
+    if (watch->glances == 0) {
+        machine_find_places(&daemon->conf.conf, &daemon->effective->postgresql, &watch->places);
+        watch->daemon_has_read = watch->was_reloaded;
+        watch->was_reloaded = false;
+        watch->server_has_read = reload_wall_ms != watch->server_reload_wall_ms;
+        watch->server_reload_wall_ms = reload_wall_ms;
+    }
     watch->is_looking = true;
     rc = uv_queue_work(&daemon->loop, &watch->work, work_look, on_looked);
     ASSERT(rc == 0); /* It refuses only a missing work function. */

@@ -18,7 +18,7 @@
 #include "cli/told.h"
 #include "pgctl/record.h"
 
-#define POLL_MS          UINT64_C(100)
+#define POLL_MS          UINT64_C(25)
 #define WAIT_MS          300000 /* For something that takes seconds. */
 #define CHECKPOINT_BYTES 1024
 #define SETTLE_MS        60000

@@ -14,7 +14,7 @@
 #include "pgctl/sql/session.h"
 
 #define NOTE_SIZE  64
-#define POLL_MS    100
+#define POLL_MS    25
 #define ARCHIVE_MS 20000 /* For each segment. */
 
 struct work {

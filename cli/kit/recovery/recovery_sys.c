@@ -21,7 +21,7 @@
 #include "pgctl/record.h"
 
 #define OUTPUT_SIZE  65536
-#define POLL_MS      100
+#define POLL_MS      20
 #define STOP_SECONDS 3600
 #define LAST_BYTES   ((uint64_t)64 << 20) /* Of a volume stay free for the primary. */
 #define LOG_NAME     "restore.log"
@@ -82,24 +82,20 @@ static enum status keep_config(const struct recovery *recovery, bool puts_back, 
  * mistake in its files. Then the recovery says what it misses. */
 static void add_inherited(const struct recovery *recovery, struct text *conf)
 {
-    static const char *const names[] = {
-        "shared_preload_libraries",
-        "dynamic_library_path",
-        "extension_control_path",
-        "dynamic_shared_memory_type",
-        "max_connections",
-        "max_locks_per_transaction",
-        "max_prepared_transactions",
-        "max_replication_slots",
-        "max_active_replication_origins",
-        "track_commit_timestamp",
-        "wal_level",
-        "wal_log_hints",
-        "timezone",
-    };
-    const char *program = LINKS_PATH("%s/postgres", recovery->programs);
-    char value[4096];
+    /* Each call tells only one parameter, so they run side by side. */
+    static const char script[] =
+        "for name in shared_preload_libraries dynamic_library_path extension_control_path"
+        " dynamic_shared_memory_type max_connections max_locks_per_transaction"
+        " max_prepared_transactions max_replication_slots max_active_replication_origins"
+        " track_commit_timestamp wal_level wal_log_hints timezone; do"
+        " value=$(\"$0/postgres\" -C $name -D \"$1\" --config_file=\"$2\") &&"
+        " printf '%s=%s\\n' $name \"$value\" & done 2>/dev/null; wait";
+    static char output[OUTPUT_SIZE];
     const bool has_node = recovery->live != NULL;
+    const char *data = has_node ? recovery->live : recovery->dir;
+    const char *file = has_node ? recovery->live_config : recovery_path(recovery, config_files[0]);
+    const char *const words[] = {"/bin/sh", "-c", script, recovery->programs, data, file, NULL};
+    char *rest = run_program(words, output, sizeof output) == 0 ? output : NULL;
     struct controldata control;
     struct err none;
 
@@ -109,22 +105,11 @@ static void add_inherited(const struct recovery *recovery, struct text *conf)
         text_addf(
             conf, "max_prepared_transactions = %" PRIu32 "\n", control.max_prepared_transactions);
     }
+    for (char *value; (value = strsep(&rest, "\n")) != NULL;) {
+        const char *name = strsep(&value, "=");
 
-    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        const char *const words[] = {
-            "/bin/sh",
-            "-c",
-            "exec \"$0\" -C \"$1\" -D \"$2\" --config_file=\"$3\" 2>/dev/null",
-            program,
-            names[i],
-            has_node ? recovery->live : recovery->dir,
-            has_node ? recovery->live_config : recovery_path(recovery, config_files[0]),
-            NULL};
-
-        if (run_program(words, value, sizeof value) == 0 &&
-            !text_equal(value, "minimal\n")) { /* SETTINGS_CLOSED_LINE */
-            value[strcspn(value, "\n")] = '\0';
-            settings_add(conf, names[i], value);
+        if (value != NULL && !text_equal(value, "minimal")) { /* SETTINGS_CLOSED_LINE */
+            settings_add(conf, name, value);
         }
     }
 }
