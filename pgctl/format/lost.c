@@ -6,8 +6,12 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "pgctl/format/backups.h"
+#include "pgctl/format/history.h"
 #include "pgctl/format/lines.h"
 #include "pgctl/position.h"
+
+#define CLOCKS_MS 5000 /* The clocks of two nodes may differ by this much. */
 
 /* In "desc: COMMIT 2026-12-23 21:58:08.123456 UTC; inval msgs: ..." and in "desc: COMMIT_PREPARED
  * 742: 2026-12-23 ...". */
@@ -127,4 +131,28 @@ bool lost_parse(const char *text, struct pg_lost_wal *lost)
     }
     lost->timeline = (uint32_t)timeline;
     return true;
+}
+
+static bool has_wal(const char *history, uint32_t timeline, uint64_t to_lsn)
+{
+    for (struct pg_position end; history_next_end(&history, &end);) {
+        if (end.timeline == timeline) {
+            return end.lsn >= to_lsn;
+        }
+    }
+    return false;
+}
+
+/* The position alone proves nothing, because a promotion by hand uses the cluster's numbers too. */
+bool lost_is_back(const struct pg_lost_wal *lost, const char *history)
+{
+    const char *comments = history;
+
+    for (struct backups_left left; backups_next_left(&comments, &left);) {
+        if (left.timeline >= lost->timeline && left.wall_ms <= lost->wall_ms + CLOCKS_MS &&
+            has_wal(history, left.timeline, left.end_lsn)) {
+            return has_wal(history, lost->timeline, lost->to_lsn);
+        }
+    }
+    return false;
 }

@@ -42,4 +42,8 @@ void lost_print(const struct pg_lost_wal *lost, char text[LOST_REPORT_SIZE]);
 /* False if the text is not such a report. */
 MUST_CHECK bool lost_parse(const char *text, struct pg_lost_wal *lost);
 
+/* True if a restore has given up this WAL, and an undo has brought all of it back into the timeline
+ * with this history. */
+bool lost_is_back(const struct pg_lost_wal *lost, const char *history);
+
 #endif

@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "pgctl/local/action/archiver_uv.h"
 #include "pgctl/local/action/clone_uv.h"
+#include "pgctl/local/action/lost_uv.h"
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/archive_uv.h"
@@ -64,6 +65,7 @@ struct monitor {
 static const struct monitor table[] = {
     {.run = clone_watch},
     {.run = watch_keep_signals},
+    {.run = lost_watch, .waits = IN_HASTE | BUSY},
     {.run = high_water_watch},
     {.run = old_copy_watch},
     {.run = watch_ask_settings},

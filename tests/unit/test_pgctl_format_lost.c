@@ -107,6 +107,21 @@ static void test_a_report_comes_back_as_it_was(void **state)
     assert_false(lost_parse("wall_ms: 1\n", &back)); /* Cut off. */
 }
 
+#define LEFT_1 "# pgbaton left timeline 1 at 90000 before 2048\n"
+
+static void test_only_an_undo_brings_transactions_back(void **state)
+{
+    struct pg_lost_wal lost = {.wall_ms = 91000, .timeline = 1, .from_lsn = 0x100, .to_lsn = 0x900};
+
+    (void)state;
+    assert_true(lost_is_back(&lost, "1\t0/900\tundo\n" LEFT_1));
+    assert_false(lost_is_back(&lost, "1\t0/100\trestore\n" LEFT_1));
+    assert_false(lost_is_back(&lost, "1\t0/8F8\tonly a part\n" LEFT_1));
+    assert_false(lost_is_back(&lost, "1\t0/900\tfailover\n"));
+    lost.wall_ms = 1000;
+    assert_false(lost_is_back(&lost, "1\t0/900\tundo\n" LEFT_1));
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -115,6 +130,7 @@ int main(void)
         cmocka_unit_test(test_a_commit_of_the_daemon_is_no_loss),
         cmocka_unit_test(test_nor_is_one_whose_message_was_rolled_back),
         cmocka_unit_test(test_a_report_comes_back_as_it_was),
+        cmocka_unit_test(test_only_an_undo_brings_transactions_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -32,6 +32,7 @@
 struct lost {
     struct pg_lost_wal reports[PG_LOST_MAX]; /* See lost_uv.c. */
     uint32_t count;
+    uint32_t timeline;     /* Of the server, when the reports were read. */
     struct files_lost wal; /* What the running action keeps. */
     uint64_t from_lsn;     /* Only this node has the WAL behind it; 0: it has none. */
 };
@@ -54,6 +55,7 @@ static void give_up(struct local *local, const char *why)
 }
 
 struct list_args {
+    uint32_t timeline;
     struct pg_lost_wal lost_reports[PG_LOST_MAX];
     uint32_t lost_count;
 };
@@ -62,22 +64,38 @@ static void after_list(struct local *local, struct job *job)
 {
     struct list_args *args = job_args(job, sizeof *args);
 
-    local->lost->count = args->lost_count;
-    memcpy(local->lost->reports, args->lost_reports, sizeof local->lost->reports);
+    if (job->status != STATUS_OK) {
+        log_warning("`pgbatonctl lost` may list rows that are back: %s", job->err.text);
+    }
+    local->lost->count = 0;
+    for (uint32_t i = 0; i < args->lost_count; i++) {
+        if (job->status != STATUS_OK || !lost_is_back(&args->lost_reports[i], job->text)) {
+            local->lost->reports[local->lost->count++] = args->lost_reports[i];
+        }
+    }
 }
 
 static enum status work_list(struct job *job, struct err *err)
 {
     struct list_args *args = job_args(job, sizeof *args);
 
-    (void)err;
     args->lost_count = files_list_lost(&job->files, args->lost_reports);
-    return STATUS_OK;
+    return args->lost_count == 0 ? STATUS_OK
+                                 : files_read_history(&job->files, args->timeline, &job->text, err);
 }
 
 void lost_read(struct local *local)
 {
-    job_submit(job_new(local, work_list, after_list));
+    job_submit(JOB_NEW(
+        local, work_list, after_list, (struct list_args){.timeline = local->lost->timeline}));
+}
+
+void lost_watch(struct local *local)
+{
+    if (local->lost->timeline != local->facts.position.timeline) {
+        local->lost->timeline = local->facts.position.timeline;
+        lost_read(local);
+    }
 }
 
 /* --- 3. The report. --- */
@@ -112,6 +130,7 @@ static void after_finish(struct local *local, struct job *job)
             "and \"%s\"",
             report->transactions, is_one ? "transaction is" : "transactions are",
             is_one ? "is" : "are", report->first_commit, report->last_commit, args->lost_wal.dir);
+        local->lost->timeline = 0; /* The history of files that go proves nothing. */
         lost_read(local);
     } else if (args->lost_wal.first_lsn <= report->from_lsn) {
         local->facts.nothing_lost_lsn = report->from_lsn;

@@ -9,6 +9,9 @@
 /* Reads the reports that are there. */
 void lost_read(struct local *local);
 
+/* Reads them again on each new timeline, and leaves out those whose transactions are back. */
+void lost_watch(struct local *local);
+
 /* Reports and copies what only this node has behind action.shared_lsn. Then the action goes on with
  * `next`, whether this has succeeded or not. */
 void lost_keep(struct local *local, local_step *next);

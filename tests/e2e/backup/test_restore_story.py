@@ -10,6 +10,11 @@ from test_restore import await_story, lab_with_backups, restore, write
 __all__ = ["lab_with_backups"]
 
 
+def listed(lab: Lab) -> list[int]:
+    rows = json.loads(lab.ctl("lost", "-f", "json").stdout)
+    return [row["transactions"] // 10 * 10 for row in rows]
+
+
 def expect(lab: Lab, counts: list[int]) -> None:
     """Each report has the rows that were given up, and not the hundred that stay."""
     def lost() -> list[int]:
@@ -35,8 +40,10 @@ def test_a_restore_is_called_one_and_only_its_rows_are_lost(lab: Lab) -> None:
     lab.start(away)
     await_story(lab, [*range(100)])
     expect(lab, [10, 10])
+    assert listed(lab) == [10, 10]
     for row in range(100, 120):
         write(lab, row)
     await_story(lab, [*range(120)])
     restore(lab, primary, "--undo", "--force")
     expect(lab, [10, 10, 20, 20])
+    lab.wait_for(lambda: listed(lab) == [20, 20], "a list without the rows that are back")
