@@ -228,6 +228,7 @@ def test_a_dropped_table_comes_back_in_a_copy_that_reaches_out_to_nothing(lab):
     assert run_line("sudo -u postgres psql -XAt shop -c 'TABLE orders'", **shop) == "7\n"
     assert ask_copy(folder, "SELECT setting FROM pg_settings WHERE name IN ('archive_mode',"
                             " 'max_worker_processes') ORDER BY name") == ["off", "0"]
+    assert ask_copy(folder, "SHOW wal_level") == ["logical"]
     assert not (folder / "pgbaton.record").exists()
     run_line(said.splitlines()[-1])
     assert not (folder / "postmaster.pid").exists()
