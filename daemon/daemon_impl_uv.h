@@ -81,6 +81,7 @@ struct daemon {
         struct machine found;
         struct findings restores;
         uint32_t looks;
+        uint32_t glances;  /* Not 0: this look is only for the end of a restore. */
         bool was_reloaded; /* The daemon has read its certificates since the last look began. */
         int64_t server_reload_wall_ms;
         bool daemon_has_read; /* These two are for machine_keep_in_use(). */
