@@ -16,6 +16,7 @@
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
+#include "cli/setup/locale.h"
 #include "cli/setup/server.h"
 #include "cli/setup/setup.h"
 #include "conf/size_sys.h"
@@ -90,6 +91,10 @@ static int make_plan(void *argument)
         tree_put_path(
             &ctl->tree, job->root, "bootstrap." SETUP_METHOD ".source",
             tree_string(&ctl->tree, job->request + 1));
+    }
+    if (job->root != NULL && choice->from_backup == NULL && choice->standby_of == NULL &&
+        !choice->from_server) {
+        locale_choose(ctl, job->root);
     }
     return tree_full(&ctl->tree) ? ctl_error("out of memory") : CTL_OK;
 }
@@ -287,7 +292,7 @@ static int invite_others(void *argument)
 
     for (uint32_t i = 0; i < job->plan.node_count; i++) {
         if (i != job->plan.self && !(job->choice.from_server && job->choice.earlier != NULL &&
-                                     server_has_joined(&job->plan.nodes[i]))) {
+                                     server_has_joined(&job->plan, i))) {
             others[count++] = job->plan.nodes[i];
         }
     }

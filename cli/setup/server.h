@@ -42,6 +42,9 @@ const struct node *server_first(const struct node *root, const char *path);
 /* Runs `sql` through the socket, as the owner of the data. Its last result is one JSON object. */
 struct node *server_ask(const struct server *server, const char *database, const char *sql);
 
+/* The same in each database. The result has the members of all objects. */
+struct node *server_ask_each(const struct server *server, const char *sql);
+
 /* What another machine must have for this database, as a map from each thing to its kind. */
 struct node *server_list_needs(const struct server *server);
 
@@ -77,7 +80,7 @@ struct setup;
 int server_choose(struct setup *job); /* Each `setup` runs this one. */
 int server_check(struct setup *job);
 int server_accept(struct setup *job);
-bool server_has_joined(const struct plan_node *node);
+bool server_has_joined(const struct plan *plan, uint32_t node);
 int server_start_cluster(struct setup *job);
 int standby_choose(struct setup *job);
 int standby_check(struct setup *job);

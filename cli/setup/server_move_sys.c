@@ -17,10 +17,12 @@
 #include "cli/prompt_sys.h"
 #include "cli/setup/server.h"
 #include "cli/setup/undo_sys.h"
+#include "pgctl/format/settings.h"
 
 /* The scripts below run in the data directory, with the fact "sh" as their variables. FILES are
  * all that the daemon writes there. */
-#define OLD ".before-" PRODUCT_NAME
+#define OLD  ".before-" PRODUCT_NAME
+#define KEPT "conf.of-" PRODUCT_NAME
 #define FILES                                                                                   \
     "for f in postgresql.auto.conf postgresql.conf postgresql.base.conf pg_hba.conf"            \
     " pg_hba.base.conf pg_ident.conf pg_ident.base.conf postmaster.opts standby.signal promote" \
@@ -29,6 +31,8 @@
 #define PUT_BACK  "[ ! -e $f" OLD " ] || mv $f" OLD " $f"
 #define DONE      "; done; done; sync ."
 #define IF_DEBIAN "[ -n \"$debian\" ] || exit 0; cd \"" SERVER_DEBIAN "$debian\"; f=start.conf; "
+/* Only a logical slot has a database, at byte 80. */
+#define IS_LOGICAL "[ $(od -An -tu4 -j80 -N4 pg_replslot/$s/state || echo 0) != 0 ]"
 
 static int run_shell(const struct server *server, const char *user, const char *script)
 {
@@ -117,9 +121,23 @@ static int put_aside(void *job)
     return run_script(job, FILES "[ ! -e $f ] || mv $f $f" OLD DONE);
 }
 
+/* PostgreSQL does not start with slots, origins or prepared transactions that its parameters do not
+ * allow. Its old command line would win over the file. */
 static int put_back(void *job)
 {
-    return run_script(job, FILES PUT_BACK DONE);
+    static const char script[] = FILES PUT_BACK DONE
+        "; keep() { echo \"The data need $1 = $2, which holds until ALTER SYSTEM RESET $1.\";"
+        " printf '\\n%s = %s\\n' $1 $2 >>postgresql.auto.conf; sync postgresql.auto.conf;"
+        " sed -i -E \"s/($1=)[^\\\"]*/\\1$2/\" postmaster.opts; };"
+        "for s in $(ls pg_replslot); do if [ \"$wal_level\" != logical ] && " IS_LOGICAL "; then"
+        " keep wal_level logical; break; fi; done;"
+        "n=$({ ls pg_replslot | wc -l; find pg_logical -name replorigin_checkpoint"
+        " -exec od -An -v -j8 {} + | wc -l; } | sort -n | tail -1);"
+        "[ $n -le $max_slots ] || keep max_replication_slots $n;"
+        "n=$(LC_ALL=C \"$programs/pg_controldata\" . | sed -n 's/^max_prepared_xacts.*: *//p');"
+        "[ $n -le $max_prepared ] || keep max_prepared_transactions $n";
+
+    return run_script(job, script);
 }
 
 static int write_files(void *job)
@@ -127,13 +145,16 @@ static int write_files(void *job)
     return run_script(job, "umask 077; touch postgresql.conf postgresql.auto.conf; sync .");
 }
 
-/* The slots of the replicas would fill the disk. A physical slot has no database, at byte 80. */
+/* The slots of the replicas would fill the disk. The user may miss a line of the configuration. */
 static int remove_files(void *job)
 {
     static const char script[] =
         "for s in $(ls pg_replslot); do case \" $slots \" in *\" $s \"*) continue ;; esac;"
-        " [ $(od -An -tu4 -j80 -N4 pg_replslot/$s/state || echo 0) != 0 ] || rm -r pg_replslot/$s;"
-        " done; sync pg_replslot; " FILES "rm -f $f" DONE;
+        " " IS_LOGICAL " || rm -r pg_replslot/$s; done; sync pg_replslot; mkdir -pm700 " KEPT ";"
+        "grep -sv \"^" SETTINGS_CLOSED_LINE "\" postgresql.auto.conf |"
+        " sed -n 's/^\\([^# ]*\\) =.*/ALTER SYSTEM has set \\1 in the cluster. That ends "
+        "now./p';" FILES "case $f in *.conf) [ ! -e $f ] || mv --backup=t $f " KEPT
+        " ;; esac; rm -f $f" DONE;
     struct server *server = job;
 
     server->is_moved = false;
@@ -207,6 +228,13 @@ static const struct operation_field fields[] = {
     {NULL, OPERATION_TEXT, 0, 0},
 };
 
+static void advise(const void *job)
+{
+    if (!server_may_run(((const struct server *)job)->dir)) {
+        (void)printf("The server is down. Remove the cause, and run the same command again.\n");
+    }
+}
+
 /* The note is a journal that never runs, because that of the move ends with it. */
 static struct operation note;
 static struct operation move;
@@ -214,7 +242,7 @@ static struct operation move;
 int server_recall(struct server *server)
 {
     static const struct operation_kind noting = {"from-server", steps, fields, NULL};
-    static const struct operation_kind moving = {"from-server-move", steps, NULL, NULL};
+    static const struct operation_kind moving = {"from-server-move", steps, NULL, advise};
     char dir[PLACE_PATH_SIZE];
     struct err err;
 
@@ -297,8 +325,11 @@ int server_undo(struct ctl *ctl, bool force)
         text_equal(server.dir, member_field(tree_get(root, "postgresql"), "data_dir"))) {
         const bool may_serve = server.is_moved && !move.is_undoing;
 
-        (void)printf("This pauses the cluster, and restarts the server alone, with its former\n"
-                     "configuration. Afterwards run `setup --undo` on the other nodes.\n");
+        (void)printf(
+            "This pauses the cluster, and restarts the server alone, with its former\n"
+            "configuration. What edit-config and ALTER SYSTEM have set since then moves to\n"
+            "%s/" KEPT ". Afterwards run `setup --undo` on the other nodes.\n",
+            server.dir);
         move.at = move.is_recalled ? move.at : operation_index(&move, "daemon");
         move.is_recalled = true;
         server_put(ctl, server.facts, "sh.vip", server_first(root, "vip"));

@@ -2,7 +2,6 @@
  * What a database needs of a machine. A replica streams without an extension or a locale, and the
  * lack would show only when it is the primary.
  */
-#include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "cli/member.h"
 #include "cli/setup/server.h"
 #include "conf/tree_json.h"
+#include "pgctl/os/programs_sys.h"
 
 const struct node *server_first(const struct node *root, const char *path)
 {
@@ -106,8 +106,7 @@ struct node *server_ask(const struct server *server, const char *database, const
 
 /* The kind of a tablespace, and of the data directory as ".", is its size in bytes. */
 static const char of_server[] =
-    "SELECT json_build_object('databases', array(SELECT datname FROM pg_database"
-    "  WHERE datallowconn AND datconnlimit <> -2), 'needs', json_object_agg(name, kind)) FROM ("
+    "SELECT json_object_agg(name, kind) FROM ("
     " SELECT CASE WHEN place ~ '^/' AND NOT starts_with(place, current_setting('data_directory')"
     "  || '/') THEN place ELSE '.' END, sum(pg_tablespace_size(oid) + 1)::text"
     "  FROM pg_tablespace, pg_tablespace_location(oid) place GROUP BY 1"
@@ -128,19 +127,34 @@ static const char of_database[] =
     " UNION SELECT collcollate::text, 'locale' FROM pg_collation c JOIN pg_depend"
     "  ON refobjid = c.oid AND refclassid = c.tableoid WHERE collprovider = 'c') n(name, kind)";
 
-struct node *server_list_needs(const struct server *server)
+struct node *server_ask_each(const struct server *server, const char *sql)
 {
-    struct node *all = server_ask(server, "postgres", of_server);
+    const struct node *list = server_ask(
+        server, "postgres",
+        "SELECT json_build_object('databases', array(SELECT datname FROM pg_database"
+        " WHERE datallowconn AND datconnlimit <> -2))");
+    struct node *all = list == NULL ? NULL : tree_map(&server->ctl->tree);
 
-    SERVER_EACH (all, "databases") {
-        const struct node *more = server_ask(server, at->text, of_database);
+    SERVER_EACH (list, "databases") {
+        const struct node *more = server_ask(server, at->text, sql);
 
-        if (more == NULL) {
+        if (all == NULL || more == NULL) {
             return NULL;
         }
-        (void)tree_merge(&server->ctl->tree, tree_child_mutable(all, "needs"), more);
+        (void)tree_merge(&server->ctl->tree, all, more);
     }
-    return tree_child_mutable(all, "needs");
+    return all;
+}
+
+struct node *server_list_needs(const struct server *server)
+{
+    const struct node *shared = server_ask(server, "postgres", of_server);
+    struct node *all = shared == NULL ? NULL : server_ask_each(server, of_database);
+
+    if (all != NULL) {
+        (void)tree_merge(&server->ctl->tree, all, shared);
+    }
+    return all;
 }
 
 static int check_place(const char *dir, unsigned long long bytes, bool makes)
@@ -178,11 +192,8 @@ int server_check_needs(const struct node *root, bool makes)
     SERVER_EACH (root, SERVER_NEEDS) {
         const unsigned long long bytes = strtoull(at->text, NULL, 10);
         const bool is_path = at->key[0] == '/';
-        locale_t locale = is_path || bytes > 0 ? NULL : newlocale(LC_ALL_MASK, at->key, NULL);
 
-        if (locale != NULL) {
-            freelocale(locale);
-        } else if (bytes == 0 && !(is_path && file_exists(at->key))) {
+        if (bytes == 0 && !(is_path ? file_exists(at->key) : programs_know_locale(at->key))) {
             status = ctl_error("the database uses the %s %s; install it here", at->text, at->key);
         } else if (bytes > 0 && server_read_version(data_dir) == 0) {
             status |= check_place(is_path ? at->key : data_dir, bytes, makes && is_path);

@@ -3,8 +3,11 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "api/http/listen_sys.h"
 #include "base/file_sys.h"
+#include "base/ip_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/plan/settle.h"
@@ -12,8 +15,10 @@
 #include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
+#include "cli/setup/locale.h"
 #include "cli/setup/server.h"
 #include "cli/setup/setup.h"
+#include "peer/tls_gnutls.h"
 
 /* Runs a test in each data directory $d that a package has made, and that no daemon has run. */
 #define EACH_SERVER(test)                                                                     \
@@ -21,6 +26,8 @@
     " d=$(sed -n \"s/^data_directory *= *'\\([^']*\\).*/\\1/p\" $c); d=${d:-${c%/*}};"        \
     " cd \"$d\" && [ -e PG_VERSION ] && [ ! -e " PRODUCT_NAME ".record ] && " test            \
     " && printf '%s ' \"$d\"; done 2>/dev/null; :"
+
+#define RAFT_PORT 2222
 
 static struct server server;
 
@@ -122,7 +129,22 @@ int server_take_needs(struct setup *job, const struct node *needs)
 
 int server_check(struct setup *job)
 {
+    static const char unlogged[] =
+        "SELECT coalesce(json_object_agg(quote_ident(current_database()), names), '{}') FROM ("
+        " SELECT string_agg(oid::regclass::text, ', ' ORDER BY oid) FROM pg_class"
+        " WHERE relpersistence = 'u' AND relkind = 'r' HAVING count(*) > 0) t(names)";
+    const struct node *tables = server_ask_each(&server, unlogged);
+
+    if (tables == NULL) {
+        return CTL_FAILED;
+    }
     server_shape(&server, &job->plan, job->root);
+    for (const struct node *at = tables->first; at != NULL; at = at->next) {
+        (void)printf(
+            "- The restart may empty these unlogged tables of %s, and a change of primary does.\n"
+            "  ALTER TABLE ... SET LOGGED keeps their rows: %s\n",
+            at->key, at->text);
+    }
     return server_take_needs(job, server_list_needs(&server));
 }
 
@@ -137,24 +159,83 @@ int server_accept(struct setup *job)
                                                                     : ctl_fail(&err);
 }
 
-bool server_has_joined(const struct plan_node *node)
+static enum status greet(const struct plan *plan, uint32_t node)
 {
-    return server.is_moving || server.is_moved || place_knock(node->address, 2222, 2000) == 0;
+    const struct tls_settings secret = {.password = plan->raft_password, .scope = plan->scope};
+
+    return handout_greet(plan->nodes[node].address, RAFT_PORT, &secret);
 }
 
-/* Without the other daemons, this one could not start the server again. */
-int server_start_cluster(struct setup *job)
+bool server_has_joined(const struct plan *plan, uint32_t node)
+{
+    return server.is_moving || server.is_moved || greet(plan, node) == STATUS_OK;
+}
+
+/* A bit for the node that has called. Behind an address that no node has, any of them may be. */
+static uint32_t take_call(const struct plan *plan, int listener)
+{
+    struct sockaddr_storage from;
+    char address[IP_TEXT_SIZE];
+    struct ip ip;
+    const int fd = accept(listener, (struct sockaddr *)&from, &(socklen_t){sizeof from});
+
+    if (fd == -1 || close(fd) != 0 || !ip_of_socket_address(&from, &ip)) {
+        return 0;
+    }
+    ip_print(&ip, address, sizeof address);
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        if (text_equal(plan->nodes[i].address, address)) {
+            return 1U << i;
+        }
+    }
+    return UINT32_MAX;
+}
+
+/* Our daemon starts the server only if it speaks with the others, and each side calls the other. */
+static int await_partners(const struct plan *plan)
 {
     struct await await = await_begin(NULL, MEETING_MS, 200);
+    struct listen_sockets port;
+    uint32_t callers = 1U << plan->self;
+    uint32_t at = 0;
     struct err err;
 
-    for (uint32_t i = 0; i < job->plan.node_count; i++) {
-        while (i != job->plan.self && !server_has_joined(&job->plan.nodes[i])) {
-            await_tell(&await, "Waiting for port 2222 of %s.", job->plan.nodes[i].name);
-            if (!await_more(&await)) {
-                return ctl_error("the server runs as before; start all other nodes, and try again");
-            }
+    if (listen_open(plan->nodes[plan->self].address, RAFT_PORT, PLAN_NODES_MAX, &port, &err) !=
+        STATUS_OK) {
+        return ctl_error("%s. Stop the program that has this port, and try again", err.text);
+    }
+    do {
+        enum status status = STATUS_OK;
+
+        callers |= take_call(plan, port.fds[0]);
+        at = 0;
+        while (at < plan->node_count &&
+               (at == plan->self || (status = greet(plan, at)) == STATUS_OK) &&
+               (callers >> at & 1U) != 0) {
+            at++;
         }
+        if (at < plan->node_count) {
+            await_tell(
+                &await, "The server runs as before, because %s %s.", plan->nodes[at].name,
+                status == STATUS_OK ? "does not reach port 2222 here; open the firewall"
+                : status == STATUS_REFUSED
+                    ? "has another program or cluster at port 2222"
+                    : "does not answer at port 2222; start its daemon, or open its firewall");
+        }
+    } while (at < plan->node_count && await_more(&await));
+    listen_close(&port);
+    return at == plan->node_count ? CTL_OK
+                                  : ctl_error(
+                                        "%s is not ready, so the server runs as before; try again",
+                                        plan->nodes[at].name);
+}
+
+int server_start_cluster(struct setup *job)
+{
+    struct err err;
+
+    if (!server.is_moving && !server.is_moved && await_partners(&job->plan) != CTL_OK) {
+        return CTL_FAILED;
     }
     return ctl_configure(job->ctl, settle_path(job->ctl), NULL, false, &err) == STATUS_OK
                ? server_move(&server)
@@ -171,7 +252,8 @@ enum status server_join(struct ctl *ctl, const struct node *sent, const char *te
             ctl, "%s/%s", look(ctl, "dirname \"$0\"", dir), member_field(root, "scope"));
         server_put_text(ctl, root, "postgresql.data_dir", dir);
     }
-    if (tree_get(root, SERVER_NEEDS) != NULL && server_check_needs(root, true) != CTL_OK) {
+    if (locale_check(root) != CTL_OK ||
+        (tree_get(root, SERVER_NEEDS) != NULL && server_check_needs(root, true) != CTL_OK)) {
         return ERR(err, REFUSED, "this machine has not joined; mend that, and run `join` again");
     }
     return settle_write(ctl, root, tree_equal(root, sent) ? text : NULL, SETTLE_ALONE, err);

@@ -13,8 +13,10 @@
 #include "cli/kit/server_sys.h"
 #include "cli/kit/swap_sys.h"
 #include "cli/kit/watchdog_sys.h"
+#include "cli/member.h"
 #include "cli/prompt_sys.h"
 #include "cli/setup/passwords_sys.h"
+#include "cli/setup/server.h"
 #include "cli/setup/setup.h"
 
 #define PATHS_MAX   8
@@ -189,7 +191,11 @@ int undo_setup(struct ctl *ctl, bool force)
     (void)strftime(
         undo.suffix, sizeof undo.suffix, ".undone-%Y%m%d-%H%M%S", localtime_r(&now, &parts));
     /* The undo of --from-server pauses the cluster, so the daemon leaves this replica running. */
-    undo.stops_server = tree_get(root, "bootstrap.pgbaton_server") != NULL;
+    undo.stops_server =
+        tree_get(root, "bootstrap.pgbaton_server") != NULL ||
+        text_equal(
+            member_field(tree_get(root, "postgresql.authentication.replication"), "username"),
+            SERVER_REPLICATOR);
     if (!is_confirmed(&undo, force)) {
         return CTL_FAILED;
     }

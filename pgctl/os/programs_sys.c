@@ -171,7 +171,7 @@ static bool is_command(const struct conf *conf, const struct node *node)
              has_word(method_list(&conf->postgresql), section)));
 }
 
-static bool is_installed(const char *name)
+bool programs_know_locale(const char *name)
 {
     const locale_t locale = newlocale(LC_ALL_MASK, name, (locale_t)0);
 
@@ -255,7 +255,7 @@ void programs_check(const struct conf *conf, struct problems *problems)
                 "correct its name",
                 program);
         }
-        if (!has_data && is_locale(conf, walk.node) && !is_installed(walk.node->text)) {
+        if (!has_data && is_locale(conf, walk.node) && !programs_know_locale(walk.node->text)) {
             problem_warning(
                 problems, walk.node,
                 "this machine has no locale \"%s\", so initdb would fail; install it on all nodes "
@@ -269,5 +269,5 @@ void programs_check(const struct conf *conf, struct problems *problems)
 
 bool programs_have_locale(void)
 {
-    return is_installed("");
+    return programs_know_locale("");
 }

@@ -47,5 +47,6 @@ void programs_check(const struct conf *conf, struct problems *problems);
 /* True if the locale that the environment names (LC_ALL, LC_*, LANG) is installed, or if it names
  * none. */
 bool programs_have_locale(void);
+bool programs_know_locale(const char *name); /* The same for this locale. */
 
 #endif

@@ -1,14 +1,16 @@
 """`setup --from-server`, by the lines of docs/from-server.md."""
 
 import contextlib
+import itertools
 import signal
 
 import pytest
+import yaml
 
 import manual
 import one_server
 import shipped
-from empty_machine import members, wait_for, wait_until_whole
+from empty_machine import SETTINGS, members, wait_for, wait_until_whole
 from host import ROOT
 from one_server import CONTENT, DATA, ETC, begin, finish, line_of, refuse, sql, succeed
 from operation_driver import steps_of
@@ -46,6 +48,13 @@ def shop(*others):
 def state(machine):
     return (succeed(machine, FILES), sql(machine, CONTENT), one_server.parameters(machine),
             sql(machine, OURS))
+
+
+def restart_with(n1, options):
+    succeed(n1, f"pgbatonctl edit-config --force -s ttl=10 {options}")
+    wait_for(lambda: members(n1)["n1"].get("Pending restart"), "new parameters")
+    succeed(n1, "pgbatonctl restart ha n1 --force")
+    one_server.wait_for_role([n1], "Leader")
 
 
 def test_a_server_becomes_a_cluster_that_survives_its_loss():
@@ -132,7 +141,9 @@ def test_bad_input_is_named_and_changes_nothing():
         assert "PostgreSQL runs" in refuse(n1, f"{SETUP} /var/lib --check")
         assert "leave out --postgresql" in refuse(n1, f"{CHECK} --postgresql 17")
         assert "restarts once" in succeed(n1, CHECK)
-        assert "restarts once" in refuse(n1, f"{SETUP} {DATA}", "n\n")
+        said = refuse(n1, f"{SETUP} {DATA}", "n\n")
+        assert "restarts once" in said and "unlogged tables of shop" in said
+        assert said.index("rows: public.carts\n") < said.index("Make a cluster")
         assert succeed(n1, "find /srv/backup /etc /var/lib -name '*pgbaton*'") == ""
         assert f"{DATA} has a database" in refuse(n1, SETUP.removesuffix("--from-server"))
         assert state(n1) == before
@@ -173,6 +184,8 @@ def test_join_names_what_it_lacks_and_only_the_newest_data_are_given_back():
         assert (state(n1), one_server.orders(n1)) == (before, {"42", "43"})
         assert shipped.VIP not in succeed(n1, "ip address")
         wait_for(lambda: members(n2)["n1"]["State"] != "running", "news of the end")
+        added_later = {key: value for key, value in n3.settings().items() if key != "bootstrap"}
+        (n3.root / SETTINGS).write_text(yaml.safe_dump(added_later))
         for machine in (n2, n3):
             assert sql(machine, "SELECT pg_is_in_recovery()") == "t"
             succeed(machine, UNDO, "y\n")
@@ -213,6 +226,55 @@ def test_a_server_by_hand_keeps_its_port_and_its_command_line():
         succeed(n1, UNDO, "y\n")
         assert sql(n1, "SHOW work_mem; SHOW wal_level", there) == "5MB\nminimal"
         assert succeed(n1, f"md5sum {data}/*.conf*") == files
+
+        succeed(n1, f"{ALONE} {data}")
+        restart_with(n1, "-p wal_level=logical")
+        sql(n1, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')", there)
+        succeed(n1, UNDO, "y\n")
+        assert sql(n1, "SHOW work_mem; SHOW wal_level", there) == "5MB\nlogical"
+
+
+@pytest.mark.long
+def test_a_server_that_is_given_back_starts_with_what_it_has_got_since():
+    with shop() as (n1,):
+        succeed(n1, ALONE)
+        restart_with(
+            n1, "-p wal_level=logical -p max_replication_slots=20 -p max_prepared_transactions=3")
+        sql(n1, """SELECT pg_create_logical_replication_slot('s' || i, 'pgoutput')
+                   FROM generate_series(1, 11) i;
+                   SELECT pg_replication_origin_create('o' || i),
+                       pg_replication_origin_advance('o' || i, '1/1') FROM generate_series(1, 13) i;
+                   ALTER SYSTEM SET lock_timeout = '77s';
+                   BEGIN; INSERT INTO orders VALUES (42); PREPARE TRANSACTION 'open'""")
+        said = succeed(n1, UNDO, "y\n")
+        assert "need wal_level = logical" in said and "has set lock_timeout" in said, said
+        assert "has set wal_level" not in said
+        assert sql(n1, """COMMIT PREPARED 'open'; TABLE orders; SHOW work_mem;
+                          SELECT count(*) FROM pg_replication_slots""") == "42\n9MB\n12"
+        assert "77s" in succeed(n1, f"cat {DATA}/conf.of-pgbaton/postgresql.auto.conf")
+
+
+@pytest.mark.long
+def test_the_server_runs_on_until_its_daemon_could_speak_with_all_others():
+    def await_words(words):
+        assert any(words in line for line in itertools.islice(setup.stdout, 8))
+        assert sql(n1, STARTED) == started
+
+    rule = "dport 2222 prohibit"
+    start = "systemctl enable --now pgbaton"
+    with shop("n2", "n3") as machines:
+        n1, n2, n3 = machines
+        started = sql(n1, STARTED)
+        setup, code = begin(n1, f"{SETUP} --ttl 10", "y\n")
+        succeed(n2, JOIN, code)
+        wait_for(lambda: "no connection to peer" in (n2.log() or ""), "daemon on n2")
+        succeed(n2, f"systemctl stop pgbaton; PATRONI_RAFT_PASSWORD=of-an-earlier-try-4711 {start}")
+        succeed(n3, f"ip rule add {rule}; {JOIN}", code)
+        await_words("n2 has another program or cluster")
+        succeed(n2, f"systemctl stop pgbaton; {start}")
+        await_words("n3 does not reach port 2222 here")
+        succeed(n3, f"ip rule del {rule}")
+        assert "takes writes again" in finish(setup)
 
 
 def test_after_a_purge_the_server_starts_and_takes_writes():
