@@ -89,28 +89,27 @@ static enum status change_owner(const struct place_user *user, struct err *err)
 {
     const char *const reload[] = {"udevadm", "control", "--reload", NULL};
     const char *const trigger[] = {"udevadm", "trigger", "--settle", DEVICE, NULL};
-    enum status status =
-        put_file(RULES_DIR, RULE_FILE, HEAD "KERNEL==\"watchdog\", OWNER=\"postgres\"\n", err);
 
-    if (status == STATUS_OK) {
-        status = run(reload, err);
+    if (put_file(RULES_DIR, RULE_FILE, HEAD "KERNEL==\"watchdog\", OWNER=\"postgres\"\n", err) !=
+            STATUS_OK ||
+        run(reload, err) != STATUS_OK || run(trigger, err) != STATUS_OK) {
+        return err->status;
     }
-    if (status == STATUS_OK) {
-        status = run(trigger, err);
-    }
-    return status != STATUS_OK || is_owner(user)
-               ? status
-               : ERR(err, REFUSED,
-                     "udev has not given " DEVICE " to postgres, as " RULE_FILE
-                     " asks; look for a later rule that names another owner");
+    return is_owner(user) ? STATUS_OK
+                          : ERR(err, REFUSED,
+                                "udev has not given " DEVICE " to postgres, as " RULE_FILE
+                                " asks; look for a later rule that names another owner");
 }
 
 enum status watchdog_give(const struct node *settings, struct err *err)
 {
+    const char *const load_as_at_boot[] = {"modprobe", "softdog", "--use-blacklist", NULL};
     const char *const load[] = {"modprobe", "softdog", NULL};
+    /* A service may open only devices that existed when systemd read its unit. */
+    const char *const allow[] = {"systemctl", "daemon-reload", NULL};
     const bool had_device = file_exists(DEVICE);
     struct place_user user = {.uid = 0};
-    enum status status = geteuid() == 0 ? place_find_user(&user, err) : STATUS_OK;
+    const enum status status = geteuid() == 0 ? place_find_user(&user, err) : STATUS_OK;
     const char *why = why_not(settings, &user);
 
     if (status != STATUS_OK || tree_get(settings, "postgresql") == NULL) {
@@ -120,26 +119,29 @@ enum status watchdog_give(const struct node *settings, struct err *err)
         (void)printf("The watchdog is left as it is: %s.\n", why);
         return STATUS_OK;
     }
-    if (is_owner(&user) && file_exists(RULE_FILE)) {
-        (void)printf("The guard has the watchdog of this machine already.\n");
-        return STATUS_OK;
-    }
-    if (!had_device && run(load, err) != STATUS_OK) {
-        (void)printf("This machine has no watchdog, and %s.\n", err->text);
-        return STATUS_OK;
-    }
-    status = had_device ? STATUS_OK : put_file(DRIVERS_DIR, DRIVER_FILE, HEAD "softdog\n", err);
-    if (status == STATUS_OK) {
-        status = change_owner(&user, err);
-    }
-    if (status == STATUS_OK) {
+    if (!had_device && (run(load_as_at_boot, err) != STATUS_OK || !file_exists(DEVICE))) {
+        if (run(load, err) != STATUS_OK) {
+            (void)printf("This machine has no watchdog, and %s.\n", err->text);
+            return STATUS_OK;
+        }
         (void)printf(
-            "The guard now has the watchdog of this machine%s. It resets the machine of a\n"
-            "primary whose daemon and guard both hang, before there can be a second primary.\n"
-            "`watchdog.mode: off` in the settings prevents that.\n",
-            had_device ? "" : ", the kernel's softdog");
+            "Warning: softdog is loaded now, but the next boot will not load it. Remove the\n"
+            "line \"blacklist softdog\" from the files in /lib/modprobe.d and /etc/modprobe.d.\n");
     }
-    return status;
+    if ((!had_device && put_file(DRIVERS_DIR, DRIVER_FILE, HEAD "softdog\n", err) != STATUS_OK) ||
+        (!(is_owner(&user) && file_exists(RULE_FILE)) && change_owner(&user, err) != STATUS_OK)) {
+        return err->status;
+    }
+    if (file_exists("/run/systemd/system") && run(allow, err) != STATUS_OK) {
+        (void)printf("Warning: %s.\n", err->text);
+    }
+    (void)printf(
+        DEVICE
+        "%s belongs to postgres. In a minute, `check` shows whether the service\n"
+        "may use it. It resets the machine of a primary whose daemon and guard both hang, before\n"
+        "there can be a second primary. `watchdog.mode: off` in the settings prevents that.\n",
+        had_device ? "" : ", the kernel's softdog,");
+    return STATUS_OK;
 }
 
 enum status watchdog_take_back(struct err *err)

@@ -5,6 +5,8 @@
 
 #include "cli/kit/cluster.h"
 #include "cli/kit/plan/settle.h"
+#include "cli/kit/run_sys.h"
+#include "cli/kit/server_sys.h"
 #include "cli/kit/watchdog_sys.h"
 #include "cli/member.h"
 #include "cli/output/visible.h"
@@ -73,13 +75,80 @@ struct node *tuner_make_key(struct tree *tree, struct tuning_size size)
     return key;
 }
 
-static void tell_parameters(struct ctl *ctl, const struct survey *survey)
+struct present {
+    const struct node *postgresql; /* That section of this node's settings. */
+    struct tuning tuning;
+};
+
+/* Prints the value that each tuned parameter has here, and where it comes from. */
+static int print_present(void *argument)
+{
+    static const char sql[] =
+        "SELECT name, coalesce(a.setting, current_setting(name)), CASE WHEN a.setting IS NOT NULL"
+        " THEN 'ALTER SYSTEM, which wins over the value below'"
+        " ELSE coalesce(substring(sourcefile, '[^/]*$'), source) END FROM pg_settings LEFT JOIN"
+        " (SELECT name, setting FROM pg_file_settings WHERE sourcefile ~ '/postgresql.auto.conf$') "
+        "a"
+        " USING (name)";
+    const struct present *present = argument;
+    const struct node *role = tree_get(present->postgresql, "authentication.superuser");
+    const struct conf_user user = {
+        .username = node_text(tree_get(role, "username")),
+        .password = node_text(tree_get(role, "password"))};
+    struct postmaster at;
+    const struct server_login login = {
+        .host = at.socket_dir,
+        .port = at.port,
+        .user = &user,
+        .database = node_text(tree_get(present->postgresql, "database")),
+        .shows_settings = true,
+        .statement_timeout_ms = CTL_QUERY_MS};
+    struct query *query = NULL; /* The process ends with this function. */
+    struct err err;
+
+    if (server_find_socket(member_field(present->postgresql, "data_dir"), &at, &err) != STATUS_OK ||
+        server_query(&login, sql, &query, &err) != STATUS_OK) {
+        (void)fputs(err.text, stdout);
+        return 1;
+    }
+    for (size_t i = 0; i < TUNING_COUNT; i++) {
+        for (uint32_t row = 0; row < query_row_count(query); row++) {
+            if (text_equal(query_value(query, row, 0), present->tuning.items[i].name)) {
+                (void)printf(
+                    "  %-32s %-7s %s\n", query_value(query, row, 0), query_value(query, row, 1),
+                    query_value(query, row, 2));
+            }
+        }
+    }
+    return 0;
+}
+
+static void tell_parameters(struct ctl *ctl, const struct survey *survey, struct tuning_size size)
 {
     const struct node *given = tree_get(survey->config, "postgresql.parameters");
     const struct node *own = tree_get(ctl->settings.postgresql, "parameters");
-    const struct tuning tuning = tuning_compute(survey->size, given);
+    struct present present = {ctl->settings.postgresql, tuning_compute(size, given)};
+    char bytes[2048];
+    struct text lines;
+    const struct run ask = {
+        .work = print_present,
+        .argument = &present,
+        .output = &lines,
+        .limit_ms = CTL_QUERY_MS,
+        .user = node_text(tree_get(present.postgresql, "data_dir"))};
     char memory[TUNING_VALUE_SIZE];
+    struct err err;
 
+    text_init(&lines, bytes, sizeof bytes);
+    if (ask.user != NULL && run_process(&ask, &err) == 0) {
+        text_addf(&ctl->text, "So far, PostgreSQL on this node has:\n\n%s\n", bytes);
+    } else {
+        text_addf(
+            &ctl->text, "The present values are not shown: %s.\n",
+            ask.user == NULL   ? "this machine has no PostgreSQL of the cluster"
+            : lines.length > 0 ? bytes
+                               : err.text);
+    }
     tuning_print_bytes(survey->size.memory_bytes, memory);
     text_addf(
         &ctl->text, "Each node has at least %" PRIu64 " processor%s, and the %s of memory of ",
@@ -87,7 +156,7 @@ static void tell_parameters(struct ctl *ctl, const struct survey *survey)
     visible_add(&ctl->text, survey->smallest);
     text_add(&ctl->text, ". So PostgreSQL gets:\n\n");
     for (size_t i = 0; i < TUNING_COUNT; i++) {
-        const struct tuning_parameter *item = &tuning.items[i];
+        const struct tuning_parameter *item = &present.tuning.items[i];
         const char *here = node_text(tree_child_nocase(own, item->name));
         const char *kept = here != NULL ? here : node_text(tree_child_nocase(given, item->name));
 
@@ -105,17 +174,43 @@ static void tell_parameters(struct ctl *ctl, const struct survey *survey)
                     "SYSTEM wins over them.\n");
 }
 
-/* A configuration with only the section `postgresql`, as the daemons complete it. */
-static struct node *complete(struct tree *tree, const struct node *config, struct tuning_size size)
+/* A value below the last measurement is the user's. Any other low one is of smaller machines. */
+static uint64_t choose(
+    struct ctl *ctl, const char *key, int64_t set, int64_t measured, uint64_t found)
+{
+    if (set <= 0 || (uint64_t)set >= found) {
+        return found;
+    }
+    if (set < measured) {
+        text_addf(
+            &ctl->text, "You have lowered tuned_for.%s, so it stays. Remove it to get more.\n",
+            key);
+        return (uint64_t)set;
+    }
+    text_addf(
+        &ctl->text,
+        "This raises tuned_for.%s. To go back: edit-config -s tuned_for.%s=%" PRId64 "\n", key, key,
+        set);
+    return found;
+}
+
+/* The result lasts until the next call. */
+static const struct conf_dynamic *read_config(struct tree *tree, const struct node *config)
 {
     static struct problems problems; /* The daemons tell them. */
     static struct conf_dynamic dynamic;
-    struct node *root = tree_map(tree);
-    const struct node *section;
 
     problems_init(&problems);
     conf_dynamic_read(&dynamic, tree, config, &problems);
-    section = tuning_apply(tree, &dynamic, size);
+    return &dynamic;
+}
+
+/* A configuration with only the section `postgresql`, as the daemons complete it. */
+static struct node *complete(struct tree *tree, const struct node *config, struct tuning_size size)
+{
+    struct node *root = tree_map(tree);
+    const struct node *section = tuning_apply(tree, read_config(tree, config), size);
+
     if (root != NULL && section != NULL) {
         tree_put(tree, root, "postgresql", tree_copy(tree, section));
     }
@@ -127,6 +222,8 @@ int tuner_apply(struct ctl *ctl, const struct survey *survey, bool force)
     struct tree *tree = &ctl->tree;
     struct node *after = tree_copy(tree, survey->config);
     struct node *patch = tree_map(tree);
+    const struct conf_dynamic *old = read_config(tree, survey->config);
+    struct tuning_size size = survey->size;
     struct err err;
     bool changes;
 
@@ -136,9 +233,18 @@ int tuner_apply(struct ctl *ctl, const struct survey *survey, bool force)
     if (after == NULL || patch == NULL) {
         return ctl_error("out of memory");
     }
-    tree_put(tree, patch, TUNING_KEY, tuner_make_key(tree, survey->size));
+    size.memory_bytes = choose(
+        ctl, "memory", old->tuned_memory_bytes, old->measured_memory_bytes,
+        size.memory_bytes >> 20 << 20);
+    size.processors =
+        choose(ctl, "processors", old->tuned_processors, old->measured_processors, size.processors);
+    tree_put(tree, patch, TUNING_KEY, tuner_make_key(tree, size));
     changes = tree_merge(tree, after, patch);
-    tell_parameters(ctl, survey);
+    /* An older daemon would warn of this key. */
+    if (cluster_check_versions(ctl, "0.5.0", true, "lacks a key", &err) == STATUS_OK) {
+        tree_put_path(tree, patch, TUNING_KEY ".measured", tuner_make_key(tree, survey->size));
+    }
+    tell_parameters(ctl, survey, size);
     restarts_tell(
         complete(tree, survey->config, (struct tuning_size){0}),
         complete(tree, after, survey->size), survey->cluster, &ctl->text);
@@ -148,17 +254,17 @@ int tuner_apply(struct ctl *ctl, const struct survey *survey, bool force)
     if (ctl_print(ctl) != CTL_OK) {
         return CTL_FAILED;
     }
-    if (!changes) {
-        (void)printf("The cluster is tuned for this size.\n");
-        return CTL_OK;
-    }
-    if (!force && !prompt_confirm("Apply these values?")) {
+    if (changes && !force && !prompt_confirm("Apply these values?")) {
         return CTL_FAILED;
     }
-    if (cluster_patch(ctl, patch, NULL, NULL, &err) != STATUS_OK) {
-        return ctl_error("the configuration was not changed: %s", err.text);
+    if ((changes || tree_merge(tree, after, patch)) &&
+        cluster_patch(ctl, patch, NULL, NULL, &err) != STATUS_OK) {
+        if (changes) {
+            return ctl_error("the configuration was not changed: %s", err.text);
+        }
+        (void)printf("Warning: the measured size was not noted: %s.\n", err.text);
     }
-    (void)printf("Configuration changed\n");
+    (void)puts(changes ? "Configuration changed" : "The cluster is tuned for this size.");
     return CTL_OK;
 }
 

@@ -7,6 +7,7 @@ import yaml
 
 from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
 from lab import PATIENCE
+from one_server import sql, succeed
 
 MEGABYTES = {"n1": 2048, "n2": 2048, "n3": 1024, "n4": 512}
 FIRST = ("n1", "n2", "n3")
@@ -14,7 +15,7 @@ RULE = "etc/udev/rules.d/60-pgbaton.rules"
 DRIVER = "etc/modules-load.d/pgbaton.conf"
 
 # The command runs in a root whose /dev, /sys and /run are plain folders, and whose only programs
-# are the two below. So nothing reaches a device or the kernel of the machine that runs the test.
+# are the three below. So nothing reaches a device or the kernel of the machine that runs the test.
 ENTER = """
 root=$0
 for folder in /usr /etc /var/lib /proc /lib /lib64 /bin; do
@@ -24,7 +25,11 @@ exec chroot "$root" /usr/bin/env PATH=/programs "$@"
 """
 MODPROBE = """#!/bin/sh
 [ ! -e /no-softdog ] || { echo "modprobe: FATAL: Module softdog not found"; exit 1; }
-[ "$*" = softdog ] && : >/dev/watchdog
+[ "$2" = --use-blacklist ] && [ -e /blacklist ] && exit 0
+[ "$1" = softdog ] && : >/dev/watchdog
+"""
+SYSTEMCTL = """#!/bin/sh
+[ "$*" = daemon-reload ] && [ -e /dev/watchdog ] && : >/allowed
 """
 UDEVADM = f"""#!/bin/sh
 [ "$1" = trigger ] || exit 0
@@ -123,15 +128,43 @@ def test_a_running_cluster_is_tuned_and_keeps_the_values_of_the_user(grown):
     assert "is tuned for this size" in said and "restart" not in said, said
 
 
+def test_tune_shows_what_it_replaces_and_what_wins_over_it(grown):
+    machine = grown[0]["n2"]
+    succeed(machine, "echo effective_cache_size=77MB"
+                     " >>/var/lib/postgresql/15/ha/postgresql.base.conf")
+    sql(machine, "ALTER SYSTEM SET shared_buffers = '33MB'", "postgres")
+    ctl(machine, "edit-config", "--force", "-s", "tuned_for=null")
+    wait_for(lambda: show(machine, "effective_cache_size") == "77MB", "value by hand")
+    said = " ".join(ctl(machine, "tune", "--force").split())
+    for words in ("effective_cache_size 77MB postgresql.base.conf", "effective_cache_size 384MB",
+                  "shared_buffers 33MB ALTER SYSTEM, which wins"):
+        assert words in said, said
+
+
+@pytest.mark.parametrize("measured, words, memory", [
+    ((), "You have lowered tuned_for.memory", "256MB"),
+    (("-s", "tuned_for.measured.memory=256MB"), "This raises tuned_for.memory", "512MB"),
+    (("-s", "tuned_for.measured=null"), "This raises tuned_for.memory", "512MB"),
+])
+def test_a_lowered_size_stays_and_that_of_grown_machines_rises(grown, measured, words, memory):
+    machine = grown[0]["n2"]
+    ctl(machine, "tune", "--force")
+    ctl(machine, "edit-config", "--force", "-s", "tuned_for.memory=256MB", *measured)
+    wait_for(lambda: tuned_for(machine)["memory"] == "256MB", "lower size")
+    assert words in ctl(machine, "tune", "--force")
+    wait_for(lambda: tuned_for(machine)["memory"] == memory, memory)
+
+
 class Hardware:
     """What `tune` sees of a machine that is no container."""
 
     def __init__(self, machine, root):
         self.machine, self.root = machine, root
-        for path in ("dev", "run/udev/control", "sys/class/watchdog/watchdog0", "programs"):
+        for path in ("dev", "run/udev/control", "sys/class/watchdog/watchdog0", "programs",
+                     "run/systemd/system"):
             (root / path).mkdir(parents=True)
         shutil.copy(machine.programs / "pgbatonctl", root / "programs")
-        for name, text in (("modprobe", MODPROBE), ("udevadm", UDEVADM)):
+        for name, text in (("modprobe", MODPROBE), ("udevadm", UDEVADM), ("systemctl", SYSTEMCTL)):
             (root / "programs" / name).write_text(text)
             (root / "programs" / name).chmod(0o755)
         shutil.copy(machine.root / SETTINGS, root / "settings.yaml")
@@ -157,10 +190,10 @@ def make_hardware(grown, tmp_path):
 
 def test_a_machine_with_a_watchdog_needs_no_driver(hardware):
     hardware.device.touch()
-    assert "The guard now has the watchdog of this machine." in hardware.tune()
+    assert "/dev/watchdog belongs to postgres" in hardware.tune()
     assert hardware.device.owner() == "postgres" and hardware.files() == [RULE]
     (hardware.root / "sys/class/watchdog/watchdog0/state").write_text("active\n")  # By the guard.
-    assert "has the watchdog of this machine already" in hardware.tune()
+    assert "/dev/watchdog belongs to postgres" in hardware.tune()
 
 
 @pytest.mark.parametrize("path, text, answer", [
@@ -183,8 +216,16 @@ def test_a_kernel_without_softdog_is_named(hardware):
     assert not hardware.files()
 
 
+def test_a_softdog_that_no_boot_would_load_is_named(hardware):
+    (hardware.root / "blacklist").touch()
+    assert "the next boot will not load it" in hardware.tune()
+    assert hardware.device.owner() == "postgres"
+
+
 def test_a_machine_without_a_watchdog_gets_softdog_until_setup_is_undone(hardware):
-    assert "the kernel's softdog" in hardware.tune()
+    said = hardware.tune()
+    assert "the kernel's softdog" in said and "next boot" not in said, said
+    assert (hardware.root / "allowed").exists()
     assert hardware.device.owner() == "postgres" and hardware.files() == [RULE, DRIVER]
     assert (hardware.machine.root / DRIVER).read_text().splitlines()[-1] == "softdog"
     ctl(hardware.machine, "setup", "--undo", "--force")
