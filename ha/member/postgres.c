@@ -14,6 +14,7 @@
 #define RETRY_FIRST_MS      500
 #define RETRY_MOST_MS       10000
 #define MEASURE_PATIENCE_MS 2000
+#define LAST_WORDS_MS       2000 /* A new daemon connects, and sends its status at least once. */
 #define FOREIGN_SILENT_MS   3000
 
 /* A node that failed a grant rests before it is tried again. It rests longer each time, but not
@@ -610,14 +611,21 @@ static void check_system(struct ha *ha)
     const uint64_t ours = ha->cluster.system_identifier;
     const uint64_t theirs = ha->facts.system_identifier;
 
-    if (!ha->fatal && ours != 0 && theirs != 0 && ha->facts.data == PG_DATA_VALID &&
+    if (ha->fatal_ms == 0 && ours != 0 && theirs != 0 && ha->facts.data == PG_DATA_VALID &&
         ours != theirs && ha->action.kind != PG_ACTION_INITDB &&
         !datadir_has(ha, FLAW_UNUSED_INITDB)) {
         ha_note(
             ha, HA_NOTE_WRONG_SYSTEM, 0, ha->self,
             "data directory has system identifier %llu, the cluster has %llu; nothing was touched",
             (unsigned long long)theirs, (unsigned long long)ours);
-        ha->fatal = true;
+        ha->fatal_ms = ha->now_ms + LAST_WORDS_MS;
+    }
+    /* Meanwhile this node must not pass a health check, keep a lease, or gain a vote. */
+    if (ha->fatal_ms > ha->now_ms &&
+        (ha->facts.run != PG_RUN_STOPPED || cluster_grantee(&ha->cluster) == ha->self ||
+         !ha_is_voter(ha, ha->self))) {
+        ha->fatal_ms = ha->now_ms;
+        status_tell(ha, 0);
     }
 }
 
@@ -700,7 +708,7 @@ void postgres_tick(struct ha *ha)
         return;
     }
     check_system(ha);
-    if (ha->fatal || ha->settings.witness) {
+    if (ha->fatal_ms != 0 || ha->settings.witness) {
         if (ha->leaving) {
             leave_plan(ha);
         }

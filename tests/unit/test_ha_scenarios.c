@@ -401,6 +401,10 @@ static void test_data_of_another_cluster_is_left_alone(void **state)
     pg->facts.system_identifier = 42;
     lab_daemon_starts(lab, 3);
     lab_run(lab, 1000);
+    assert_false(lab_node(lab, 3)->fatal); /* Its connections may still be coming up. */
+    ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
+    assert_non_null(strstr(view.members[2].problem, "belongs to another cluster"));
+    lab_run(lab, 2000);
     assert_true(lab_node(lab, 3)->fatal);
     assert_int_equal(lab_node(lab, 3)->noted[HA_NOTE_WRONG_SYSTEM], 1);
     assert_int_equal(lab_node(lab, 3)->noted[HA_NOTE_ACTION], 0);
@@ -408,6 +412,21 @@ static void test_data_of_another_cluster_is_left_alone(void **state)
     lab_run(lab, 5000);
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
     assert_non_null(strstr(view.members[2].problem, "belongs to another cluster"));
+}
+
+static void test_a_primary_with_data_of_another_cluster_ends_at_once(void **state)
+{
+    uint64_t primary;
+
+    (void)state;
+    lab = lab_new(3);
+    lab_until(lab, lab_all_is_well, 10000);
+    primary = lab_primary(lab);
+    lab_power_off(lab, primary);
+    lab_node(lab, primary)->pg.facts.system_identifier = 42;
+    lab_power_on(lab, primary);
+    lab_run(lab, 500);
+    assert_true(lab_node(lab, primary)->fatal);
 }
 
 /* A server that was there before its daemon. What it is nobody told yet. */
@@ -3666,6 +3685,7 @@ static void test_a_new_database_gives_way_to_data_that_come_in_time(void **state
     lab_daemon_starts(lab, 3);
     lab_until(lab, lab_all_is_well, 20000);
     assert_int_equal(lab_primary(lab), 3);
+    lab_run(lab, 3000);
     assert_false(lab_node(lab, 1)->fatal || lab_node(lab, 2)->fatal);
 }
 
@@ -4201,6 +4221,7 @@ int main(void)
         TEST(test_a_late_status_of_an_earlier_start_is_not_believed),
         TEST(test_a_daemon_whose_clock_was_set_back_is_heard_when_its_last_start_is_silent),
         TEST(test_data_of_another_cluster_is_left_alone),
+        TEST(test_a_primary_with_data_of_another_cluster_ends_at_once),
         TEST(test_a_new_database_gives_way_to_data_that_come_in_time),
         TEST(test_nobody_is_granted_while_a_primary_without_a_daemon_is_streamed_from),
         TEST(test_nobody_is_granted_before_each_server_has_told_what_it_is),
