@@ -15,27 +15,21 @@
 #include "cli/output/table.h"
 #include "cli/prompt_sys.h"
 #include "cli/select.h"
+#include "conf/tree_yaml.h"
 
 #define ROWS_MAX      32
 #define QUESTION_SIZE 256
 #define PATH_SIZE     256
 
-static bool says(const struct node *member, const char *key)
-{
-    bool value = false;
-
-    return node_bool(tree_child(member, key), &value) && value;
-}
-
 static const char *vote_of(const struct node *member)
 {
-    if (!says(member, "in_raft")) {
+    if (!member_flag(member, "in_raft")) {
         return "no member";
     }
-    if (says(member, "voter")) {
+    if (member_flag(member, "voter")) {
         return "yes";
     }
-    return says(member, "novote") ? "no" : "not yet";
+    return member_flag(member, "novote") ? "no" : "not yet";
 }
 
 /* Without a majority of the voters nothing can be decided. */
@@ -45,8 +39,8 @@ static void add_majority(const struct node *members, struct text *out)
     unsigned heard = 0;
 
     for (const struct node *at = members->first; at != NULL; at = at->next) {
-        voters += says(at, "voter");
-        heard += says(at, "voter") && says(at, "fresh");
+        voters += member_flag(at, "voter");
+        heard += member_flag(at, "voter") && member_flag(at, "fresh");
     }
     if (voters == 0) {
         text_add(out, " The cluster has no members yet; `" CTL_NAME " list` says why\n");
@@ -84,8 +78,8 @@ static int list_votes(struct ctl *ctl)
 
         row[0] = member_field(at, "name");
         row[1] = vote_of(at);
-        row[2] = says(at, "witness") ? "no" : "yes";
-        row[3] = says(at, "fresh") ? "yes" : "no";
+        row[2] = member_flag(at, "witness") ? "no" : "yes";
+        row[3] = member_flag(at, "fresh") ? "yes" : "no";
     }
     table_render(&table, &ctl->text);
     add_majority(members, &ctl->text);
@@ -202,7 +196,8 @@ static int admit(
 }
 
 static int add_member(
-    struct ctl *ctl, const char *text, bool is_witness, bool reads_only, struct meeting *meeting)
+    struct ctl *ctl, const char *text, const struct node *tags, bool is_witness, bool reads_only,
+    struct meeting *meeting)
 {
     const struct node *cluster = find_members(ctl);
     struct plan_node node;
@@ -216,6 +211,7 @@ static int add_member(
     }
     node.witness = is_witness;
     node.reads_only = reads_only;
+    node.tags = tags;
     node.joins = is_made(cluster);
     if (cluster != NULL && member_find(cluster, node.name) != NULL) {
         return ctl_error(
@@ -255,7 +251,29 @@ static enum status read_replacement(
     return status == STATUS_OK ? invite_find_address(node, err) : status;
 }
 
-static int replace_member(struct ctl *ctl, const char *text, bool force, struct meeting *meeting)
+/* A daemon knows the tags of a member only if it has heard that member since its own start. */
+static const struct node *find_tags(struct ctl *ctl, const struct node *cluster, const char *name)
+{
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
+        struct node *view = NULL;
+        struct err silent;
+
+        if (!text_equal(member_field(at, "state"), "unknown") &&
+            ctl_get_from(ctl, at, "/state", &view, &silent) == STATUS_OK &&
+            member_flag(member_find(view, name), "known") &&
+            ctl_get_from(ctl, at, "/cluster", &view, &silent) == STATUS_OK) {
+            return tree_child(member_find(view, name), "tags");
+        }
+    }
+    (void)printf(
+        "Warning: no daemon remembers the tags of %s, so the new node gets none, and may become\n"
+        "the primary. To give it tags, press Ctrl-C, and add: --tags 'nofailover: true'\n",
+        name);
+    return NULL;
+}
+
+static int replace_member(
+    struct ctl *ctl, const char *text, const struct node *tags, bool force, struct meeting *meeting)
 {
     struct plan_node old;
     char name[CONF_NAME_MAX];
@@ -282,7 +300,10 @@ static int replace_member(struct ctl *ctl, const char *text, bool force, struct 
         return ctl_fail(&err);
     }
     node.witness = old.witness;
-    node.tags = tree_child(member, "tags");
+    node.tags = tags != NULL ? tags : tree_child(member, "tags");
+    if (node.tags == NULL && !node.witness) {
+        node.tags = find_tags(ctl, cluster, name);
+    }
     node.joins = true;
     if (check_address(cluster, &node, &err) != STATUS_OK ||
         invite_check(ctl, &node, &err) != STATUS_OK) {
@@ -316,6 +337,8 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
     bool force = false;
     bool is_witness = false;
     bool reads_only = false;
+    const char *typed = NULL;
+    struct node *tags = NULL;
     struct meeting meeting = {.count = 0};
     const struct options_spec specs[] = {
         OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
@@ -323,6 +346,8 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG(
             "read-replica", 0, &reads_only,
             "the new node serves reads, has no vote, and does not become the primary"),
+        OPTION_VALUE(
+            "tags", 0, &typed, "YAML", "the tags of the new node, such as 'nofailover: true'"),
         MEETING_OPTION(&meeting),
     };
     struct node *cluster = NULL;
@@ -333,14 +358,20 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
     if (call.ok && meeting_read_code(&meeting, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
+    if (typed != NULL &&
+        (tree_yaml_parse(&ctl->tree, typed, strlen(typed), NULL, &tags, &err) != STATUS_OK ||
+         tags == NULL || tags->kind != NODE_MAP)) {
+        return ctl_error(
+            "--tags %s: give a map, such as '{nofailover: true, nosync: true}'", typed);
+    }
     if (call.count == 1 && text_equal(call.words[0], "list")) {
         return list_votes(ctl);
     }
     if (call.count == 2 && text_equal(call.words[0], "add")) {
-        return add_member(ctl, call.words[1], is_witness, reads_only, &meeting);
+        return add_member(ctl, call.words[1], tags, is_witness, reads_only, &meeting);
     }
     if (call.count == 2 && text_equal(call.words[0], "replace")) {
-        return replace_member(ctl, call.words[1], force, &meeting);
+        return replace_member(ctl, call.words[1], tags, force, &meeting);
     }
     if (call.count != 2 || !text_equal(call.words[0], "remove")) {
         return ctl_call_usage(&call, usage);
