@@ -143,19 +143,14 @@ static const struct node *find_members(struct ctl *ctl)
 
 static bool is_made(const struct node *cluster)
 {
-    const struct node *members = cluster == NULL ? NULL : tree_child(cluster, "members");
-
-    return members != NULL && members->count > 0;
+    return member_first(cluster, "members") != NULL;
 }
 
 /* The cluster would refuse a node with the address of another member, when it is too late. */
 static enum status check_address(
     const struct node *cluster, const struct plan_node *node, struct err *err)
 {
-    const struct node *members = cluster == NULL ? NULL : tree_child(cluster, "members");
-
-    for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
         struct plan_node other;
 
         neighbours_read_member(at, &other);

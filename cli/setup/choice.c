@@ -8,6 +8,7 @@
 #include "cli/kit/plan/settle.h"
 #include "cli/kit/plan/tls.h"
 #include "cli/prompt_sys.h"
+#include "cli/setup/server.h"
 #include "conf/value.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
@@ -22,14 +23,12 @@
 static enum status add_node(struct plan *plan, const char *text, struct err *err)
 {
     struct plan_node *node = &plan->nodes[plan->node_count];
-    enum status status;
 
     if (plan->node_count == PLAN_NODES_MAX) {
         return ERR(err, INVALID, "a cluster has at most %d nodes", PLAN_NODES_MAX);
     }
-    status = invite_read_node(text, node, err);
-    if (status != STATUS_OK) {
-        return status;
+    if (invite_read_node(text, node, err) != STATUS_OK) {
+        return err->status;
     }
     for (uint32_t i = 0; i < plan->node_count; i++) {
         if (text_equal(plan->nodes[i].name, node->name) ||
@@ -102,12 +101,10 @@ static enum status find_self(struct plan *plan, struct err *err)
 
 static enum status check_nodes(const struct choice *choice, struct plan *plan, struct err *err)
 {
-    enum status status = mark_witnesses(plan, &choice->witnesses, err);
-
-    if (status == STATUS_OK) {
-        status = plan_check_sites(plan, err);
-    }
-    return status == STATUS_OK ? find_self(plan, err) : status;
+    return mark_witnesses(plan, &choice->witnesses, err) == STATUS_OK &&
+                   plan_check_sites(plan, err) == STATUS_OK
+               ? find_self(plan, err)
+               : err->status;
 }
 
 /* --- The rest of the plan --- */
@@ -134,25 +131,19 @@ static enum status choose_places(
     struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
 {
     char bin_dir[PLACE_PATH_SIZE];
-    char data_dir[2 * PLACE_PATH_SIZE];
-    char databases_file[2 * PLACE_PATH_SIZE];
     struct place_user user;
     uint32_t major = 0;
-    enum status status = place_find_user(&user, err);
 
-    if (status == STATUS_OK) {
-        status = find_postgresql(choice, bin_dir, sizeof bin_dir, &major, err);
+    if (place_find_user(&user, err) != STATUS_OK ||
+        find_postgresql(choice, bin_dir, sizeof bin_dir, &major, err) != STATUS_OK) {
+        return err->status;
     }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    (void)snprintf(
-        data_dir, sizeof data_dir, "%s/%u/%s", user.home, (unsigned)major, choice->scope);
-    (void)snprintf(databases_file, sizeof databases_file, "%s/databases.ini", user.home);
-    plan->databases_file = tree_text(&ctl->tree, databases_file);
+    plan->databases_file = server_print(ctl, "%s/databases.ini", user.home);
     plan->bin_dir = tree_text(&ctl->tree, bin_dir);
     plan->has_failover_slots = pg_has_synced_slots(major);
-    plan->data_dir = choice->data_dir != NULL ? choice->data_dir : tree_text(&ctl->tree, data_dir);
+    plan->data_dir = choice->data_dir != NULL
+                         ? choice->data_dir
+                         : server_print(ctl, "%s/%u/%s", user.home, (unsigned)major, choice->scope);
     return STATUS_OK;
 }
 

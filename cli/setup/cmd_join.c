@@ -52,11 +52,11 @@ static bool is_same_machine(const char *host, const char *other)
 static enum status keep_own(struct ctl *ctl, const char *from, struct err *err)
 {
     struct node *root = NULL;
-    const enum status status = settle_read_own(ctl, &root, err);
-    const struct node *partners = status == STATUS_OK ? tree_get(root, "raft.partner_addrs") : NULL;
 
-    for (const struct node *at = partners == NULL ? NULL : partners->first; at != NULL;
-         at = at->next) {
+    if (settle_read_own(ctl, &root, err) != STATUS_OK) {
+        return err->status;
+    }
+    SERVER_EACH (root, "raft.partner_addrs") {
         struct conf_address partner;
 
         if (node_text(at) != NULL && value_address(node_text(at), 1, &partner) &&
@@ -65,13 +65,11 @@ static enum status keep_own(struct ctl *ctl, const char *from, struct err *err)
                                                                   : err->status;
         }
     }
-    return status != STATUS_OK
-               ? status
-               : ERR(err, REFUSED,
-                     "\"%s\" exists already and was not changed: %s is not among its "
-                     "raft.partner_addrs. If this machine is to begin anew, run: sudo " CTL_NAME
-                     " setup --undo",
-                     settle_path(ctl), from);
+    return ERR(
+        err, REFUSED,
+        "\"%s\" exists already and was not changed: %s is not among its "
+        "raft.partner_addrs. If this machine is to begin anew, run: sudo " CTL_NAME " setup --undo",
+        settle_path(ctl), from);
 }
 
 static int fetch_settings(void *argument)

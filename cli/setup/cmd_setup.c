@@ -82,18 +82,16 @@ static int make_plan(void *argument)
         return ctl_fail(&err);
     }
     job->root = plan_first(&ctl->tree, &job->plan);
-    if (job->root != NULL && choice->tunes) {
-        tree_put_path(
-            &ctl->tree, job->root, "bootstrap.dcs." TUNING_KEY,
-            tuner_make_key(&ctl->tree, size_own()));
+    if (job->root == NULL) {
+        return ctl_error("out of memory");
     }
-    if (job->root != NULL && choice->from_backup != NULL) {
-        tree_put_path(
-            &ctl->tree, job->root, "bootstrap." SETUP_METHOD ".source",
-            tree_string(&ctl->tree, job->request + 1));
+    if (choice->tunes) {
+        server_put(
+            ctl, job->root, "bootstrap.dcs." TUNING_KEY, tuner_make_key(&ctl->tree, size_own()));
     }
-    if (job->root != NULL && choice->from_backup == NULL && choice->standby_of == NULL &&
-        !choice->from_server) {
+    if (choice->from_backup != NULL) {
+        server_put_text(ctl, job->root, "bootstrap." SETUP_METHOD ".source", job->request + 1);
+    } else if (choice->standby_of == NULL && !choice->from_server) {
         locale_choose(ctl, job->root);
     }
     return tree_full(&ctl->tree) ? ctl_error("out of memory") : CTL_OK;

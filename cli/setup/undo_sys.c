@@ -33,14 +33,6 @@ struct undo {
     char suffix[SUFFIX_SIZE];
 };
 
-static bool has_file(const char *dir, const char *name)
-{
-    char path[PLACE_PATH_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
-    return file_exists(path);
-}
-
 static void add_path(struct undo *undo, const char *path)
 {
     char *own = undo->paths[undo->count];
@@ -54,7 +46,7 @@ static void add_path(struct undo *undo, const char *path)
 }
 
 /* The settings come last, so that a command that was interrupted finds the rest again. */
-static void find_paths(const struct ctl *ctl, const struct node *root, struct undo *undo)
+static void find_paths(struct ctl *ctl, const struct node *root, struct undo *undo)
 {
     static const char *const beside[] = {
         PROXIES_HAPROXY_FILE, PROXIES_PGBOUNCER_FILE, PROXIES_KEEPALIVED_FILE};
@@ -67,7 +59,8 @@ static void find_paths(const struct ctl *ctl, const struct node *root, struct un
     /* An unfinished initdb or clone has no record yet. A server that runs without the daemon is
      * Patroni's, or the user's. */
     if (!undo->keeps_data && data_dir != NULL && data_dir[0] == '/' && !place_is_empty(data_dir) &&
-        (has_file(data_dir, PRODUCT_NAME ".record") || has_file(undo->store_dir, "partial") ||
+        (file_exists(server_print(ctl, "%s/" PRODUCT_NAME ".record", data_dir)) ||
+         file_exists(server_print(ctl, "%s/partial", undo->store_dir)) ||
          tree_get(root, "bootstrap." SETUP_METHOD) != NULL) &&
         (this_node_runs(undo->store_dir) || !server_may_run(data_dir))) {
         undo->data_dir = data_dir;
@@ -82,8 +75,7 @@ static void find_paths(const struct ctl *ctl, const struct node *root, struct un
         add_path(undo, path);
     }
     undo->first_settings = undo->count;
-    (void)snprintf(path, sizeof path, "%s" SWAP_END, settle_path(ctl));
-    add_path(undo, path);
+    add_path(undo, server_print(ctl, "%s" SWAP_END, settle_path(ctl)));
     add_path(undo, settle_path(ctl));
 }
 
@@ -175,12 +167,10 @@ int undo_setup(struct ctl *ctl, bool force)
     struct place_user user;
     struct tm parts;
     struct err err;
-    enum status status = place_find_user(&user, &err);
+    enum status status;
 
-    if (status == STATUS_OK && file_exists(settle_path(ctl))) {
-        status = settle_read_own(ctl, &root, &err);
-    }
-    if (status != STATUS_OK) {
+    if (place_find_user(&user, &err) != STATUS_OK ||
+        (file_exists(settle_path(ctl)) && settle_read_own(ctl, &root, &err) != STATUS_OK)) {
         return ctl_fail(&err);
     }
     find_paths(ctl, root, &undo);

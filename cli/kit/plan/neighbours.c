@@ -147,10 +147,9 @@ enum status neighbours_let_in(
  * have the ports of the sample, so that nobody has used this file. */
 static bool make_proxy_file(const struct node *cluster, bool takes_plain_checks, struct text *out)
 {
-    const struct node *members = tree_child(cluster, "members");
     struct plan plan = {.node_count = 0};
 
-    for (const struct node *at = members == NULL ? NULL : members->first;
+    for (const struct node *at = member_first(cluster, "members");
          at != NULL && plan.node_count < PLAN_NODES_MAX; at = at->next) {
         const char *url = member_field(at, "api_url");
 

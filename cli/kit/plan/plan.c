@@ -5,7 +5,9 @@
 
 #include "base/name.h"
 #include "base/text.h"
+#include "cli/member.h"
 #include "cli/nodes.h"
+#include "conf/hba.h"
 #include "conf/value.h"
 
 #define API_PORT        "8008"
@@ -144,32 +146,29 @@ static const char *superuser(const struct plan *plan)
     return plan->superuser != NULL ? plan->superuser : "postgres";
 }
 
-/* The method peer lets the daemon in only as postgres. */
-static struct node *begin_lines(struct tree *tree, const struct plan *plan)
+/* With `has_clients` the list also lets in the users of this machine under their own names, which
+ * pg_upgrade and `sudo -u postgres psql` need, and clients of the same networks with a password.
+ * The lines have addresses, because a name there needs a reverse look-up. */
+static struct node *hba(struct tree *tree, const struct plan *plan, bool has_clients)
 {
     struct node *list = tree_list(tree);
-    char line[128];
+    char from[HBA_ADDRESS_SIZE];
+    char text[128];
 
-    if (list != NULL && !text_equal(superuser(plan), "postgres")) {
-        text_print(line, sizeof line, "local all %s scram-sha-256", superuser(plan));
-        tree_append(list, tree_string(tree, line));
+    /* The method peer lets the daemon in only as postgres. */
+    if (!text_equal(superuser(plan), "postgres")) {
+        text_print(text, sizeof text, "local all %s scram-sha-256", superuser(plan));
+        tree_append(list, tree_string(tree, text));
     }
-    return list;
-}
-
-static struct node *add_node_lines(struct tree *tree, struct node *list, const struct plan *plan)
-{
-    char who[128];
-
-    text_print(who, sizeof who, "all %s", superuser(plan));
-    for (uint32_t i = 0; i < plan->node_count && list != NULL; i++) {
-        const struct plan_node *node = &plan->nodes[i];
-        const char *bits = strchr(node->address, ':') == NULL ? "32" : "128";
-        char from[128];
-
-        if (!node->witness) {
-            text_print(from, sizeof from, "%s/%s", node->address, bits);
-            add_host_line(tree, list, plan, who, from);
+    if (has_clients) {
+        tree_append(list, tree_string(tree, "local all all peer"));
+        add_host_line(tree, list, plan, "all all", "samenet");
+        add_host_line(tree, list, plan, "replication replicator", "samenet");
+    }
+    text_print(text, sizeof text, "all %s", superuser(plan));
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        if (!plan->nodes[i].witness) {
+            add_host_line(tree, list, plan, text, hba_address(plan->nodes[i].address, from));
             add_host_line(tree, list, plan, "replication replicator", from);
         }
     }
@@ -178,23 +177,7 @@ static struct node *add_node_lines(struct tree *tree, struct node *list, const s
 
 struct node *plan_node_lines(struct tree *tree, const struct plan *plan)
 {
-    return add_node_lines(tree, begin_lines(tree, plan), plan);
-}
-
-/* Users of this machine under their own names, which pg_upgrade and `sudo -u postgres psql` need;
- * clients of the same networks, and the nodes wherever they are. Whoever comes over a network needs
- * a password. The lines have addresses, because a name there needs a reverse look-up. */
-static struct node *hba(struct tree *tree, const struct plan *plan)
-{
-    struct node *list = begin_lines(tree, plan);
-
-    if (list == NULL) {
-        return NULL;
-    }
-    tree_append(list, tree_string(tree, "local all all peer"));
-    add_host_line(tree, list, plan, "all all", "samenet");
-    add_host_line(tree, list, plan, "replication replicator", "samenet");
-    return add_node_lines(tree, list, plan);
+    return hba(tree, plan, false);
 }
 
 static struct node *partners(struct tree *tree, const struct plan *plan)
@@ -233,14 +216,12 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
     if (plan->has_failover_slots && plan->is_synchronous) {
         put_truth(tree, root, "bootstrap.dcs.manage_synchronized_standby_slots", "true");
     }
-    if (initdb != NULL && encoding != NULL) {
-        put(tree, encoding, "encoding", "UTF8");
-        tree_append(initdb, encoding);
-        tree_append(initdb, tree_string(tree, "data-checksums"));
-    }
+    tree_put(tree, encoding, "encoding", tree_string(tree, "UTF8"));
+    tree_append(initdb, encoding);
+    tree_append(initdb, tree_string(tree, "data-checksums"));
     tree_put_path(tree, root, "bootstrap.initdb", initdb);
     /* Of the whole cluster: whoever adds a line with edit-config finds these. */
-    tree_put_path(tree, root, "bootstrap.dcs.postgresql.pg_hba", hba(tree, plan));
+    tree_put_path(tree, root, "bootstrap.dcs.postgresql.pg_hba", hba(tree, plan, true));
 }
 
 static void put_postgresql(struct tree *tree, struct node *root, const struct plan *plan)
@@ -291,9 +272,7 @@ struct node *plan_first(struct tree *tree, const struct plan *plan)
     if (plan->vip != NULL) {
         struct node *list = tree_list(tree);
 
-        if (list != NULL) {
-            tree_append(list, tree_string(tree, plan->vip));
-        }
+        tree_append(list, tree_string(tree, plan->vip));
         tree_put_path(tree, root, "vip", list);
     }
     if (plan->tls != NULL) {
@@ -403,9 +382,7 @@ static struct node *other_partners(
         add_partner(tree, list, node_text(at), other);
     }
     for (const struct node *at = peers == NULL ? NULL : peers->first; at != NULL; at = at->next) {
-        bool is_connected = false;
-
-        if (node_bool(tree_child(at, "connected"), &is_connected) && is_connected) {
+        if (member_flag(at, "connected")) {
             add_partner(tree, list, node_text(tree_child(at, "address")), other);
         }
     }

@@ -173,22 +173,16 @@ static enum status check_machine(const struct conf *conf, bool must_be_empty, st
 {
     static const char own[] =
         "Does " PRODUCT_NAME " run here? To begin anew, run: sudo " CTL_NAME " setup --undo";
-    enum status status = check_vip(conf, err);
+    static const char other[] = "If it is PostgreSQL's own service, and nobody needs its data, "
+                                "run: sudo systemctl disable --now postgresql";
 
-    if (status == STATUS_OK) {
-        status = check_port(&conf->raft.bind_addr, own, err);
+    if (check_vip(conf, err) != STATUS_OK ||
+        check_port(&conf->raft.bind_addr, own, err) != STATUS_OK ||
+        check_port(&conf->restapi.listen, own, err) != STATUS_OK ||
+        (!conf->witness && check_port(&conf->postgresql.listen, other, err) != STATUS_OK)) {
+        return err->status;
     }
-    if (status == STATUS_OK) {
-        status = check_port(&conf->restapi.listen, own, err);
-    }
-    if (status == STATUS_OK && !conf->witness) {
-        status = check_port(
-            &conf->postgresql.listen,
-            "If it is PostgreSQL's own service, and nobody needs its data, run: sudo systemctl "
-            "disable --now postgresql",
-            err);
-    }
-    return status == STATUS_OK && must_be_empty ? check_left(conf, err) : status;
+    return must_be_empty ? check_left(conf, err) : STATUS_OK;
 }
 
 static enum status check_file(const char *path, bool is_alone, struct err *err)

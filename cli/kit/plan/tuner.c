@@ -43,13 +43,11 @@ static enum status ask_member(
 
 enum status tuner_survey(struct ctl *ctl, const char *scope, struct survey *survey, struct err *err)
 {
-    const struct node *members;
     enum status status;
 
     *survey = (struct survey){.smallest = NULL};
     status = ctl_cluster(ctl, scope, &survey->cluster, err);
-    members = status == STATUS_OK ? tree_child(survey->cluster, "members") : NULL;
-    for (const struct node *at = members == NULL ? NULL : members->first;
+    for (const struct node *at = member_first(survey->cluster, "members");
          at != NULL && status == STATUS_OK; at = at->next) {
         status = member_is_witness(at) ? STATUS_OK : ask_member(ctl, at, survey, err);
     }
@@ -66,12 +64,10 @@ struct node *tuner_make_key(struct tree *tree, struct tuning_size size)
     struct node *key = tree_map(tree);
     char text[TUNING_VALUE_SIZE];
 
-    if (key != NULL) {
-        tuning_print_bytes(size.memory_bytes, text);
-        tree_put(tree, key, "memory", tree_string(tree, text));
-        text_print(text, sizeof text, "%" PRIu64, size.processors);
-        tree_put(tree, key, "processors", tree_scalar(tree, NODE_INT, text));
-    }
+    tuning_print_bytes(size.memory_bytes, text);
+    tree_put(tree, key, "memory", tree_string(tree, text));
+    text_print(text, sizeof text, "%" PRIu64, size.processors);
+    tree_put(tree, key, "processors", tree_scalar(tree, NODE_INT, text));
     return key;
 }
 
