@@ -399,6 +399,8 @@ struct conf_dynamic {
     int64_t member_slots_ttl_ms;
     int64_t tuned_memory_bytes; /* Both may be CONF_UNSET; see tuning.h. */
     int64_t tuned_processors;
+    int64_t measured_memory_bytes; /* The same; only `tune` reads these two. */
+    int64_t measured_processors;
     struct conf_slots permanent;
     struct conf_slots ignored_slots;
     struct conf_standby_cluster standby_cluster;

@@ -597,6 +597,10 @@
       "node with less memory takes less. `pgbatonctl tune` sets it.")                              \
     X("tuned_for.processors", "", COUNT, tuned_processors, "1..", NULL, "4", RELOAD,               \
       "The numbers of parallel workers follow from this many processors in the same way.")         \
+    X("tuned_for.measured.memory", "", BYTES, measured_memory_bytes, "1..", NULL, "8GB", RELOAD,   \
+      "What `pgbatonctl tune` has last found. It keeps a tuned_for.memory that is lower.")         \
+    X("tuned_for.measured.processors", "", COUNT, measured_processors, "1..", NULL, "4", RELOAD,   \
+      "The same for tuned_for.processors.")                                                        \
     X("pause", "", BOOL, pause, "", "false", NULL, RELOAD,                                         \
       "Nothing happens by itself: no failover, and nobody starts or stops PostgreSQL.")            \
     X("pgbaton_operation.kind", "", TEXT, operation.kind, "", NULL, "restore", RELOAD,             \

@@ -478,7 +478,7 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
         ha_is_moving(ha) || is_busy(ha) || rounds_misses_some(ha) || awaits_first_replicas(ha);
     update->mark_forked = ha->standby.forked_dir_id != 0 && !ha->facts.record.forked &&
                           ha->standby.forked_dir_id == ha->facts.record.data_dir_id;
-    update->fatal = ha->fatal;
+    update->fatal = ha->fatal_ms != 0 && ha->now_ms >= ha->fatal_ms;
     update->note_count = ha->pending_notes.count;
     memcpy(
         update->notes, ha->pending_notes.notes, ha->pending_notes.count * sizeof update->notes[0]);

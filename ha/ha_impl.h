@@ -409,7 +409,7 @@ struct ha {
     uint64_t leaving_ms;
     bool leaves_at_once; /* It was told a second time. */
     struct ha_leave leave;
-    bool fatal;
+    uint64_t fatal_ms; /* When this daemon ends, because it has another database; 0: never. */
 
     /* Leader. */
     struct {

@@ -110,6 +110,7 @@ enum status watchdog_give(const struct node *settings, struct err *err)
     const bool had_device = file_exists(DEVICE);
     struct place_user user = {.uid = 0};
     const enum status status = geteuid() == 0 ? place_find_user(&user, err) : STATUS_OK;
+    const bool was_given = is_owner(&user) && file_exists(RULE_FILE);
     const char *why = why_not(settings, &user);
 
     if (status != STATUS_OK || tree_get(settings, "postgresql") == NULL) {
@@ -129,18 +130,19 @@ enum status watchdog_give(const struct node *settings, struct err *err)
             "line \"blacklist softdog\" from the files in /lib/modprobe.d and /etc/modprobe.d.\n");
     }
     if ((!had_device && put_file(DRIVERS_DIR, DRIVER_FILE, HEAD "softdog\n", err) != STATUS_OK) ||
-        (!(is_owner(&user) && file_exists(RULE_FILE)) && change_owner(&user, err) != STATUS_OK)) {
+        (!was_given && change_owner(&user, err) != STATUS_OK)) {
         return err->status;
     }
     if (file_exists("/run/systemd/system") && run(allow, err) != STATUS_OK) {
         (void)printf("Warning: %s.\n", err->text);
     }
+    /* The Ansible role knows a change by the first four words. */
     (void)printf(
-        DEVICE
-        "%s belongs to postgres. In a minute, `check` shows whether the service\n"
-        "may use it. It resets the machine of a primary whose daemon and guard both hang, before\n"
-        "there can be a second primary. `watchdog.mode: off` in the settings prevents that.\n",
-        had_device ? "" : ", the kernel's softdog,");
+        "The guard %s has the file permissions for " DEVICE "%s.\n"
+        "In a minute, `check` shows whether the service may use it. A watchdog resets the machine\n"
+        "of a primary whose daemon and guard both hang, before there can be a second primary.\n"
+        "`watchdog.mode: off` in the settings prevents that.\n",
+        was_given ? "already" : "now", had_device ? "" : ", the kernel's softdog");
     return STATUS_OK;
 }
 

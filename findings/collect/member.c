@@ -327,6 +327,13 @@ void collect_member(
     const struct ha_status *status = &member->status;
     const bool runs = member->member.witness || status->state == HA_STATE_RUNNING;
 
+    /* systemd starts such a daemon again and again, so its status stays fresh. A node that only has
+     * an unused initdb is cloned as soon as a primary serves. */
+    if (has_other_system(ha, status) && ha->cluster.phase == CLUSTER_SERVING &&
+        (status->state == HA_STATE_STOPPED || runs)) {
+        findings_add(found, FINDING_DATA_OF_OTHER_CLUSTER);
+        return;
+    }
     if (member->in_raft && cluster_find(&ha->cluster, member->id) == NULL) {
         findings_add(found, member->fresh ? FINDING_MEMBER_JOINING : FINDING_MEMBER_UNNAMED);
         return;

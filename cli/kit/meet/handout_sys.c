@@ -575,3 +575,19 @@ enum status handout_fetch(
     free(text);
     return status;
 }
+
+enum status handout_greet(const char *address, uint16_t port, const struct tls_settings *secret)
+{
+    const uint64_t end_ms = clock_boot_ms() + TALK_MS / 4;
+    struct channel channel = {.fd = -1};
+    struct tls_keys *keys = NULL;
+    struct err err;
+    const bool is_known = tls_keys_create(secret, &keys, &err) == STATUS_OK &&
+                          tls_create(keys, TLS_CLIENT, &channel.tls, &err) == STATUS_OK &&
+                          reach(address, port, end_ms, &channel, &err) == STATUS_OK &&
+                          shake_hands(&channel, end_ms, &err) == STATUS_OK;
+
+    channel_close(&channel);
+    tls_keys_destroy(keys);
+    return is_known ? STATUS_OK : err.status;
+}

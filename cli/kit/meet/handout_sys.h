@@ -74,4 +74,9 @@ MUST_CHECK enum status handout_fetch(
     const char *address, uint16_t port, const char *code, handout_keep *keep, void *owner,
     struct err *err);
 
+/* Only shakes hands. REFUSED if the program at this port does not know the secret. */
+struct tls_settings;
+MUST_CHECK enum status handout_greet(
+    const char *address, uint16_t port, const struct tls_settings *secret);
+
 #endif

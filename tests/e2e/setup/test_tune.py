@@ -190,10 +190,10 @@ def make_hardware(grown, tmp_path):
 
 def test_a_machine_with_a_watchdog_needs_no_driver(hardware):
     hardware.device.touch()
-    assert "/dev/watchdog belongs to postgres" in hardware.tune()
+    assert "The guard now has the file permissions for /dev/watchdog." in hardware.tune()
     assert hardware.device.owner() == "postgres" and hardware.files() == [RULE]
     (hardware.root / "sys/class/watchdog/watchdog0/state").write_text("active\n")  # By the guard.
-    assert "/dev/watchdog belongs to postgres" in hardware.tune()
+    assert "The guard already has" in hardware.tune()
 
 
 @pytest.mark.parametrize("path, text, answer", [
