@@ -136,7 +136,8 @@ class TlsOfRelease(Tls):
 class Adopt(Together):
     """Until the daemon starts, Patroni can go on."""
 
-    steps = ("settings", "invite", *steps_of("cli/adopt/take_over.c", "first_steps")[:2])
+    steps = (*steps_of("cli/adopt/cmd_adopt.c", "first_steps")[:-1],
+             *steps_of("cli/adopt/take_over.c", "first_steps")[:2])
     first, other = f"adopt {test_interrupted.FIRST}", f"adopt {test_interrupted.OTHER}"
     lab: Machines
 
@@ -167,18 +168,25 @@ class Adopt(Together):
 
 
 class AdoptStarted(Adopt):
-    steps, ways = steps_of("cli/adopt/take_over.c", "first_steps")[2:], ("on",)
+    steps, ways = (*steps_of("cli/adopt/take_over.c", "first_steps")[2:], "take-over"), ("on",)
 
 
 class AdoptOther(Adopt):
     """The first machine has taken over meanwhile, so it hands out no settings any more."""
 
-    steps, ways = ("settings", *steps_of("cli/adopt/take_over.c", "other_steps")), ("on",)
+    steps = (*steps_of("cli/adopt/cmd_adopt.c", "other_steps")[1:],
+             *steps_of("cli/adopt/take_over.c", "other_steps"))
+    ways = ("on",)
     victim = "n2"
 
     def await_kill(self) -> None:
         self.lab.wait_for(lambda: "pgbaton" in test_interrupted.told_by(self.lab, "n1"), "daemon")
         super().await_kill()
+
+
+class AdoptOtherEarly(Adopt):
+    steps = steps_of("cli/adopt/cmd_adopt.c", "other_steps")[:1]
+    victim = "n2"
 
 
 class AdoptOfRelease(Adopt):

@@ -2,9 +2,11 @@
 
 import importlib
 import pathlib
+import re
 
 import pytest
 
+from lab import ROOT
 from operation_driver import Driver
 
 MODULES = [importlib.import_module(path.stem)
@@ -15,6 +17,15 @@ KINDS = [each for module in MODULES for each in vars(module).values()
 CASES = [pytest.param(kind, step, way, id=f"{kind.__name__}-{step}-{way}",
                       marks=() if (step, way) in kind.sample else pytest.mark.long)
          for kind in KINDS for step in kind.steps for way in sorted(kind.ways)]
+
+
+def test_each_table_of_steps_is_read_by_a_test():
+    """The sources of `setup` have their kills beside their other tests."""
+    tests = "".join(path.read_text() for path in (ROOT / "tests/e2e").rglob("*.py"))
+    calls = [f'steps_of("{path.relative_to(ROOT)}", "{table}")'
+             for path in (ROOT / "cli").rglob("*.c")
+             for table in re.findall(r"struct operation_step (\w+)\[\]", path.read_text())]
+    assert calls and not [call for call in calls if call not in tests]
 
 
 @pytest.fixture(name="kept", scope="module")
