@@ -114,6 +114,11 @@ static void plan_primary(struct ha *ha)
             "primary was under way");
         return;
     }
+    /* The data directory has the record of this pause, and a restore may have moved it away. After
+     * a power cut the guard would refuse without that record, which would begin a failover. */
+    if (why == NULL && !runs && facts->data == PG_DATA_EMPTY) {
+        return;
+    }
     /* Even when the pause ends: only a server that is known to be the primary gets a lease. */
     if (unguarded_runs(ha) || (why == NULL && facts->free_pause != ha->cluster.pause_index)) {
         begin(

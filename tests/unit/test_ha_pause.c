@@ -99,6 +99,24 @@ static int set_up(void **state)
     return 0;
 }
 
+static void test_a_primary_without_its_data_directory_keeps_the_pause(void **state)
+{
+    struct lab_pg *pg = postgres(PRIMARY);
+
+    (void)state;
+    lab_shut_down_by_hand(lab, PRIMARY);
+    lab_run(lab, 100);
+    pg->facts.data = PG_DATA_EMPTY;
+    pg->facts.free_pause = 0;
+    pg->is_free = false;
+    pg->has_old_guard = true; /* A new guard without the record refuses in the same way. */
+    lab_run(lab, LONG_MS);
+    assert_int_equal(lab_cluster(lab)->epoch, 1);
+    pg->facts.data = PG_DATA_VALID;
+    pg->has_old_guard = false;
+    lab_until(lab, is_free, 1000);
+}
+
 /* Seed 8442813. */
 static void test_a_pause_that_comes_during_a_slow_stop_does_not_prolong_it(void **state)
 {
@@ -937,6 +955,7 @@ int main(void)
         TEST(test_a_replaced_primary_cannot_be_started_as_one),
         TEST(test_people_read_that_resume_discards_a_promotion_by_hand),
         TEST(test_a_timeline_that_the_primary_began_in_a_pause_is_ours),
+        TEST(test_a_primary_without_its_data_directory_keeps_the_pause),
         TEST(test_a_pause_that_comes_during_a_slow_stop_does_not_prolong_it),
         TEST(test_a_primary_with_an_emptied_store_does_not_say_that_it_has_ended),
     };

@@ -128,7 +128,7 @@ def test_undo_calls_off_a_restore_that_works_beside_the_cluster(lab):
 @pytest.mark.parametrize("then", ["is undone", "lacks a rename", "is resumed", "goes on"])
 def test_after_a_power_cut_it_goes_on_or_back(lab, then):
     node = lab.nodes["n1"]
-    goes_on = then == "goes on"
+    goes_on = then in ("goes on", "lacks a rename")
     moment = write(lab, 4)
     restored = story(lab, "n1")
     write(lab, 5)
@@ -152,16 +152,15 @@ def test_after_a_power_cut_it_goes_on_or_back(lab, then):
         assert "has not finished" in lab.ctl("resume", check=False).stderr
         assert lab.rest("n1", "/config", "PATCH", {"pause": None})[0] == 200
         assert "its pause was ended" in refused(lab, "n1", "--to", moment, "--force", *STANZA)
-    elif then == "is undone":
-        assert "called off" in restore(lab, "n1", "--undo")
     else:
-        lab.wait_for(lambda: lab.state("n1")["epoch"]["phase"] == "revoked", "no primary")
-        assert "called off" in refused(lab, "n1", "--to", moment, "--force", *STANZA)
+        assert "called off" in restore(lab, "n1", "--undo")
     assert "restore_unfinished" not in codes(lab, "n1")
     await_story(lab, restored if goes_on else rows)
     assert kept(node) == kept(node, "far") == ["before-restore"] * goes_on
     lab.wait_for(lambda: not lab.rest("n1", "/cluster")[1].get("pause"), "the end of the pause")
     await_archive(lab)
+    if then == "lacks a rename":
+        restore(lab, "n1", "--done", "--force")
 
 
 def test_a_gap_in_the_archive_is_found_beside_the_cluster(lab):
