@@ -649,6 +649,18 @@ bool change_has_served(const struct restore *restore)
              !sets_exists(restore->data, restore->facts.in) && has_served(restore, &sight)));
 }
 
+/* Somebody may have started the old data since the earlier run stopped them, so they are sealed
+ * again. */
+static bool give_up_again(struct restore *restore, const struct sight *sight)
+{
+    restore->operation.at = operation_index(&restore->operation, "seal");
+    (void)printf(
+        "%sThis also gives up all that was committed since the earlier run broke off. Those rows "
+        "stay in the directory that is put aside\n",
+        sight->is_stopped ? "" : "Warning: the primary runs with the data of before. ");
+    return sight->is_stopped || restore->force || prompt_confirm("Go on?");
+}
+
 /* If somebody has ended the pause, the cluster has commits of which the user has not been told. */
 int change_go_on(struct restore *restore)
 {
@@ -662,6 +674,10 @@ int change_go_on(struct restore *restore)
         if (!sight.is_paused) {
             (void)printf("The earlier run cannot go on, because its pause was ended\n");
             operation->is_undoing = true;
+        } else if (
+            !operation->is_undoing && !sets_exists(restore->data, restore->facts.out) &&
+            !give_up_again(restore, &sight)) {
+            return CTL_FAILED;
         }
     }
     return change_settle(restore, operation_go_on(operation));

@@ -248,7 +248,6 @@ static int go_back(const struct request *request, struct restore *restore)
         return ctl_error("run this on the node of \"%s\", which has the primary", name);
     }
     restore->what = request->undo ? RESTORE_UNDO : request->to;
-    restore->force = request->force;
     return request->only_check ? operation_check(&restore->operation)
                                : change_settle(restore, operation_begin(&restore->operation));
 }
@@ -382,6 +381,7 @@ static int run(struct ctl *ctl, const struct request *request)
     struct err err;
 
     restore.ctl = ctl;
+    restore.force = request->force;
     restore.only_check = request->only_check;
     recovery->port = FIRST_PORT;
     if (read_node(&restore, is_whole) != CTL_OK ||

@@ -42,6 +42,9 @@ nav:
           - docs/membership.md
           - docs/tuning.md
           - docs/upgrades.md
+          - docs/major-upgrade.md
+          - docs/checksums.md
+          - docs/own-catalogue.md
       - Connect and replicate:
           - docs/clients.md
           - docs/replication.md

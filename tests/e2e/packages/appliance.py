@@ -18,7 +18,7 @@ from install import NAMES, PACKAGES, ROOT, debian, find_package, install
 from whole_machine import Machine
 
 VIP = "10.77.0.50"
-PAGE = "".join(map(manual.page, ("quickstart", "membership", "upgrades")))
+PAGE = "".join(map(manual.page, ("quickstart", "membership", "upgrades", "major-upgrade")))
 SECONDS = 120
 
 
