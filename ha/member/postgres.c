@@ -625,7 +625,7 @@ static void check_system(struct ha *ha)
         (ha->facts.run != PG_RUN_STOPPED || cluster_grantee(&ha->cluster) == ha->self ||
          !ha_is_voter(ha, ha->self))) {
         ha->fatal_ms = ha->now_ms;
-        status_tell(ha, 0);
+        ha->told.sent_ms = 0; /* The status is due in this step. */
     }
 }
 
