@@ -1,6 +1,7 @@
 /*
  * Configuration files. PostgreSQL may re-read them at any moment, so each is replaced whole.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/format/opts.h"
+#include "pgctl/format/owned.h"
 #include "pgctl/format/settings.h"
 
 #define CONF_LIMIT_BYTES ((size_t)1024 * 1024)
@@ -30,6 +32,8 @@
 #define LET_IN_MARK                                                                            \
     "# PostgreSQL refused pgbaton, so the next line lets it in. Delete these lines when the\n" \
     "# login of postgresql.authentication.superuser works without them.\n"
+
+#define FLAT_BACKUP "postgresql.flat.conf.backup" /* See write_flat_copy(). */
 
 #define HBA_BASE   "pg_hba.base.conf"
 #define HBA_BEFORE "pg_hba.conf.before" /* See files_restore_backups(). */
@@ -346,6 +350,77 @@ enum status files_forget_wal_level(const struct files *files, struct err *err)
     return status;
 }
 
+/* The files that PostgreSQL reads for include_dir, in its order. */
+static enum status add_included(const char *dir, struct text *out, struct err *err)
+{
+    struct dirent **entries = NULL;
+    const int count = scandir(dir, &entries, NULL, alphasort);
+    enum status status = count < 0 ? files_sys_err(err, "read directory", dir) : STATUS_OK;
+
+    for (int i = 0; i < count; i++) {
+        const char *name = entries[i]->d_name;
+        char *text = NULL;
+
+        if (status == STATUS_OK && name[0] != '.' && text_ends_with(name, ".conf")) {
+            status = read_in(dir, name, &text, NULL, err);
+            text_addf(out, "\n# From %s/%s:\n%s\n", dir, name, status == STATUS_OK ? text : "");
+        }
+        free(text);
+        free(entries[i]);
+    }
+    free(entries);
+    return status;
+}
+
+/* Adds `text`, and behind each include_dir with a relative path the files of that directory. */
+static enum status flatten(
+    const struct files *files, const char *text, struct text *out, struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    while (text != NULL && status == STATUS_OK) {
+        char name[FILES_PATH_SIZE];
+        char dir[FILES_PATH_SIZE];
+        struct text included;
+        bool is_dir = false;
+        const char *rest;
+
+        text_init(&included, name, sizeof name);
+        rest = owned_next_include(text, &included, &is_dir);
+        text_add_bytes(out, text, rest == NULL ? strlen(text) : (size_t)(rest - text));
+        if (rest != NULL && is_dir && name[0] != '/') {
+            status = files_path(dir, files->config_dir, name, err);
+            status = status == STATUS_OK ? add_included(dir, out, err) : status;
+        }
+        text = rest;
+    }
+    return text_overflowed(out) ? ERR(err, FULL, "they have more than 1 MB") : status;
+}
+
+/* A clone gets only the data directory, and Debian's conf.d lies outside of it. This server does
+ * not need the copy, so a failure is only logged. */
+static void write_flat_copy(const struct files *files, const struct names *names)
+{
+    char *base = NULL;
+    struct err err;
+    enum status status = read_in(files->config_dir, names->base, &base, NULL, &err);
+
+    if (status == STATUS_OK && settings_has_value(base, "data_directory")) {
+        char *flat = malloc(CONF_LIMIT_BYTES);
+        struct text out;
+
+        ASSERT(flat != NULL);
+        text_init(&out, flat, CONF_LIMIT_BYTES);
+        status = flatten(files, base, &out, &err);
+        if (status != STATUS_OK ||
+            write_in(files->data_dir, FLAT_BACKUP, flat, &err) != STATUS_OK) {
+            log_warning("a clone of this node may lack the files of include_dir: %s", err.text);
+        }
+        free(flat);
+    }
+    free(base);
+}
+
 /* Copies that are there are of a start that came up: `all` replaces them. */
 static enum status write_copies(
     const struct files *files, const struct names *names, bool all, struct err *err)
@@ -360,6 +435,9 @@ static enum status write_copies(
         status = files_path(path, files->data_dir, copy, err);
         if (status == STATUS_OK && (all || !file_exists(path))) {
             status = copy_in(files->config_dir, names->copied[i], files->data_dir, copy, err);
+            if (status == STATUS_OK && names->copied[i] == names->base) {
+                write_flat_copy(files, names);
+            }
         }
     }
     return status;
@@ -886,6 +964,21 @@ static enum status restore_in(
     return status;
 }
 
+/* A source that has its files in its data directory may have inherited such a copy. */
+static bool has_flat_copy(const struct files *files, const char *base_backup)
+{
+    char path[FILES_PATH_SIZE];
+    char *text = NULL;
+    struct err err; /* restore_in() meets the same error. */
+    const bool has = read_in(files->data_dir, base_backup, &text, NULL, &err) == STATUS_OK &&
+                     settings_has_value(text, "data_directory") &&
+                     files_path(path, files->data_dir, FLAT_BACKUP, &err) == STATUS_OK &&
+                     file_exists(path);
+
+    free(text);
+    return has;
+}
+
 /* Replaces a pg_hba.conf that is of no use for a primary, if the source has brought a better one.
  */
 static enum status take_better_hba(const struct files *files, const char *user, struct err *err)
@@ -932,7 +1025,9 @@ enum status files_restore_backups(const struct files *files, const char *user, s
         (void)snprintf(backup, sizeof backup, "%s.backup", names.copied[i]);
         status = files_path(path, files->config_dir, names.copied[i], err);
         if (status == STATUS_OK && !file_exists(path)) {
-            status = restore_in(files, backup, names.copied[i], err);
+            const bool is_flat = names.copied[i] == names.base && has_flat_copy(files, backup);
+
+            status = restore_in(files, is_flat ? FLAT_BACKUP : backup, names.copied[i], err);
         }
     }
     files_act_end(files);

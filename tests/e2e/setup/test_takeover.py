@@ -1,6 +1,7 @@
 """Servers that run are taken over in place: a primary as Debian makes it, and Patroni's standbys."""
 
 import os
+import shutil
 import signal
 
 import pytest
@@ -41,6 +42,8 @@ def make_debian_primary(lab):
         file.write(
             "host replication replicator all scram-sha-256\nhost all all all scram-sha-256\n"
         )
+    write(debian_file(lab, "conf.d/10-first.conf"), "geqo_effort = 2\ngeqo_threshold = 20")
+    write(debian_file(lab, "conf.d/20-second.conf"), "geqo_effort = 3\n")
     debian(lab, "pg_ctlcluster", "start")
 
 
@@ -211,3 +214,14 @@ def test_a_replica_is_cloned_from_the_primary_that_debian_made(old_cluster):
     lab.wait_until_healthy()
     assert facts(lab, "n3") != before
     assert lab.sql("n3", "SELECT n FROM kept") == [(1,)]
+
+
+def test_only_a_clone_without_files_of_its_own_gets_debians_conf_d(old_cluster):
+    lab = old_cluster
+    query = "SELECT current_setting('geqo_effort'), current_setting('geqo_threshold')"
+    assert lab.primary() == "n1"
+    assert lab.sql("n3", query) == [("5", "12")]
+    lab.stop_daemon("n3")
+    shutil.rmtree(lab.nodes["n3"].data)
+    lab.start("n3")
+    assert lab.wait_for(lambda: lab.try_sql("n3", query), "the clone") == [("3", "20")]
