@@ -130,10 +130,13 @@ int mdb_dbi_open(MDB_txn *txn, const char *name, unsigned int flags, MDB_dbi *db
     return rc;
 }
 
+static MDB_env *last_env;
+
 int mdb_env_open(MDB_env *env, const char *path, unsigned int flags, mdb_mode_t mode)
 {
     int rc;
 
+    last_env = env;
     CALL_REAL(mdb_env_open, rc, env, path, flags, mode);
     return rc;
 }
@@ -428,6 +431,40 @@ static void test_a_snapshot_drops_what_is_before_it(void **state)
         tear_down(state);
         assert_int_equal(set_up(state), 0);
     }
+}
+
+/* As in a daemon: a write for each entry, and a snapshot that leaves 64 of 256 entries. The sizes
+ * vary, because a large value needs free pages in a row. */
+static void test_the_store_levels_off(void **state)
+{
+    static const uint8_t bytes[40000];
+    struct world *world = *state;
+    size_t pages[4] = {0};
+    MDB_envinfo info;
+    struct err err;
+
+    open_store(world);
+    assert_int_equal(mdb_env_set_flags(last_env, MDB_NOSYNC, 1), 0);
+    append_ok(world, 2, 1, 64);
+    for (uint64_t index = 65; index < 200000; index++) {
+        const struct raft_entry entry = make_entry(2, index);
+        struct raft_snapshot taken = make_snapshot(index, 2);
+        struct store_write write = {.entries = &entry};
+
+        write.persist.first_index = write.persist.last_index = index;
+        test_ok(store_lmdb_write(world->store, &write, &err), &err);
+        if (index % 192 == 64) {
+            taken.data = bytes;
+            taken.size_bytes = (uint32_t)(sizeof bytes - (index * 211 % 20011));
+            write = (struct store_write){.snapshot = &taken, .persist.snapshot_changed = true};
+            write.persist.keep_from = index - 63;
+            test_ok(store_lmdb_write(world->store, &write, &err), &err);
+        }
+        assert_int_equal(mdb_env_info(last_env, &info), 0);
+        pages[index / 50000] = info.me_last_pgno + 1;
+    }
+    print_message("pages by quarter: %zu %zu %zu %zu\n", pages[0], pages[1], pages[2], pages[3]);
+    assert_in_range(pages[3], pages[1], pages[1] + (pages[1] / 20));
 }
 
 static void test_a_snapshot_may_be_ahead_of_the_whole_log(void **state)
@@ -852,6 +889,7 @@ int main(void)
         STORE_TEST(test_what_was_written_is_there_after_reopening),
         STORE_TEST(test_a_tail_is_replaced_in_one_write),
         STORE_TEST(test_a_snapshot_drops_what_is_before_it),
+        STORE_TEST(test_the_store_levels_off),
         STORE_TEST(test_a_snapshot_may_be_ahead_of_the_whole_log),
         STORE_TEST(test_many_writes_are_one_transaction),
         STORE_TEST(test_a_second_owner_is_refused),
