@@ -418,6 +418,9 @@ ROW(ARCHIVE_OVERDUE, BACKUP, WARNING, 0,
     "WAL has waited for the archive for 15 minutes, so it fills the disk and no restore has it",
     "if the repository works and is only slow, set archive-async in pgbackrest.conf")
 ROW(NO_BACKUP_YET, BACKUP, NOTE, 0, "the first backup has not been made yet", "")
+ROW(ARCHIVE_DISCARDS, BACKUP, NOTE, 0,
+    "its archive_command only reports success, so no WAL reaches an archive",
+    "set a real one, or remove it and run " CTL("backup enable DIR"))
 ROW(NO_BACKUP, BACKUP, NOTE, 0,
     "the cluster archives no WAL, so it cannot go back to the time before a mistake",
     "turn backups on with " CTL("backup enable DIR"))

@@ -112,6 +112,7 @@ struct backup {
     uint64_t covered_wall_ms; /* When the newest backup last had all of them. */
     bool archives;
     bool archive_lags;
+    bool archive_discards;
     uint64_t off_wall_ms; /* When archive_mode was last off. Older backups lead nowhere. */
     uint64_t primary_ms;  /* Since when it is writable; 0: it is not. */
     uint64_t asked_ms;
@@ -133,7 +134,9 @@ LOCAL_STATE(backup);
     " '15 minutes'::pg_catalog.interval)), false),"                                         \
     " coalesce(pg_catalog.pg_read_file('" BACKUPS_VERIFIED_FILE "', 0, 2000, true), ''),"   \
     " (SELECT coalesce(pg_catalog.string_agg(oid::pg_catalog.text, ' '), '')"               \
-    " FROM pg_catalog.pg_tablespace WHERE spcname OPERATOR(pg_catalog.!~) '^pg_')"          \
+    " FROM pg_catalog.pg_tablespace WHERE spcname OPERATOR(pg_catalog.!~) '^pg_'),"         \
+    " pg_catalog.current_setting('archive_command') OPERATOR(pg_catalog.~)"                 \
+    " '^ *((/usr)?/bin/true|true|:|exit 0|cd [.]) *(#.*)?$'"                                \
     " FROM pg_catalog.pg_ls_archive_statusdir()"
 
 static bool has_new_tablespace(const struct backup *backup)
@@ -190,6 +193,7 @@ static void on_answer(void *owner, const struct sql_result *result)
     }
     backup->archives = text_equal(sql_cell(result, 0, 0), "t");
     backup->archive_lags = text_equal(sql_cell(result, 0, 3), "t");
+    backup->archive_discards = text_equal(sql_cell(result, 0, 6), "t");
     if (!backup->archives) {
         backup->off_wall_ms = clock_wall_ms();
     }
@@ -1002,6 +1006,9 @@ static void report(struct local *local)
         }
     } else if (local->facts.writable && backup->history != NULL && !backup->archives) {
         findings_add(&found, FINDING_NO_BACKUP);
+    }
+    if (local->facts.writable && backup->history != NULL && backup->archive_discards) {
+        findings_add(&found, FINDING_ARCHIVE_DISCARDS);
     }
     (void)problem_tell(local, TOPIC_BACKUP, &found);
 }
