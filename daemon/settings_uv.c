@@ -8,6 +8,7 @@
 #include "base/address.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/name.h"
 #include "base/text.h"
@@ -200,6 +201,17 @@ static enum status read_effective(
     return status;
 }
 
+/* A watchdog counts whole seconds. Within a ttl with a fraction it could fire only before the lease
+ * ends, so the ttl grows. The wish of Raft's leader counts, and the primary becomes that leader. */
+static uint64_t fit_to_watchdog(const struct conf_watchdog *watchdog, uint64_t ttl_ms)
+{
+    const bool would_be_late =
+        ttl_ms % 1000 != 0 && watchdog->mode != CONF_WATCHDOG_OFF &&
+        file_is_writable(watchdog->device != NULL ? watchdog->device : "/dev/watchdog");
+
+    return would_be_late ? ((ttl_ms / 1000) + 1) * 1000 : ttl_ms;
+}
+
 bool settings_configure(void *owner, const char *json, size_t size, struct ha_dynamic *dynamic)
 {
     struct daemon *daemon = owner;
@@ -219,6 +231,7 @@ bool settings_configure(void *owner, const char *json, size_t size, struct ha_dy
         return false;
     }
     fill_dynamic(daemon->effective, dynamic);
+    dynamic->ttl_ms = fit_to_watchdog(&daemon->conf.conf.watchdog, dynamic->ttl_ms);
     dynamic->sync_only_in_file =
         conf_begins_synchronous(&daemon->conf.conf) &&
         tree_get(daemon->effective->dynamic.root, "synchronous_mode") == NULL;

@@ -22,3 +22,17 @@ def test_an_archive_command_that_archives_nothing_is_named(lab: Lab) -> None:
         lab.sql(primary, "SELECT pg_reload_conf()")
         lab.wait_for(lambda want=is_named: ("archive_discards" in codes(lab, primary)) == want,
                      f"the findings after {change}")
+
+
+def test_only_a_watchdog_rounds_the_ttl_up(lab: Lab) -> None:
+    node = lab.nodes[lab.primary()]
+    lab.patch_config({"ttl": 9.5})
+    lab.wait_for(lambda: lab.state(node.name)["lease"]["ttl_ms"] == 9500, "the fraction")
+    device = node.home / "watchdog"
+    device.touch()
+    node.change_settings(
+        {"watchdog": {"mode": "automatic", "driver": "testing", "device": str(device)}})
+    lab.ctl("reload", "demo", node.name, "--force")
+    lab.wait_for(lambda: lab.state(node.name)["lease"]["ttl_ms"] == 10000, "whole seconds")
+    assert device.read_text().startswith("Ctimeout=10\n")
+    lab.patch_config(DCS)
