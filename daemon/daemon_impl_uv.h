@@ -101,6 +101,15 @@ struct daemon {
         struct err err;
     } alone_note;
 
+    struct schedule_file { /* See schedule_uv.c. */
+        uv_work_t work;
+        bool is_writing; /* The worker thread has the fields below. */
+        char path[1024 + sizeof "/restart"];
+        char text[128];
+        enum status status;
+        struct err err;
+    } schedule_file;
+
     struct reloaded {    /* The last reload, see reload_uv.c. */
         uint64_t ask_id; /* A caller waits for the answer; 0: none does. */
         uint64_t refusals_before;
@@ -158,6 +167,12 @@ void daemon_feed(struct daemon *daemon, struct ha_event event);
 /* True if the daemon before this one was the only voter, less than HA_ALONE_MS ago in this boot. */
 bool alone_was_lately(const struct daemon *daemon);
 void alone_keep_note(struct daemon *daemon); /* Call this before each wait of the loop. */
+
+/* --- schedule_uv.c --- */
+
+/* Sets `schedule` if the daemon before has left one. */
+void schedule_load(struct daemon *daemon, struct ha_schedule *schedule);
+void schedule_keep(struct daemon *daemon); /* Call this before each wait of the loop. */
 
 /* --- hosts_uv.c --- */
 

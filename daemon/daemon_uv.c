@@ -116,6 +116,7 @@ static void on_before_wait(uv_prepare_t *handle)
     reload_answer(daemon);
     events_look(daemon);
     alone_keep_note(daemon);
+    schedule_keep(daemon);
     span_ms = time_since(engine_wake_ms(daemon->engine), clock_boot_ms());
     /* libuv's clock only wakes us. What is due is decided by CLOCK_BOOTTIME, in the cores. */
     uv_update_time(&daemon->loop);

@@ -82,6 +82,7 @@ enum status daemon_open_engine(struct daemon *daemon, struct err *err)
         settings_raft(daemon, &raft);
         settings_ha(daemon, &ha);
         ha.was_alone = alone_was_lately(daemon);
+        schedule_load(daemon, &ha.schedule);
         cluster_member_claims(&ha.member, raft.claims);
         daemon->engine = engine_init(
             memory,

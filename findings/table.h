@@ -147,6 +147,9 @@ ROW(OBSERVED_PRIMARY, SERVER, WARNING, 0,
     "it still logs into pgbaton.observed.log, because it has ended several times before; nothing "
     "limits that file",
     "restart it")
+ROW(RESTART_MISSED, SERVER, NOTE, 0,
+    "its restart that was scheduled for {time} was not made, because its daemon did not run then",
+    "restart it, or schedule that again")
 ROW(CHECKPOINT_STUCK, SERVER, WARNING, 0,
     "a session keeps a page locked, so no checkpoint ends, WAL piles up, and no replica can be "
     "rewound or cloned",

@@ -44,6 +44,9 @@ struct ha *ha_init(void *memory, const struct ha_settings *settings, uint64_t no
     ha->now_ms = now_ms;
     ha->start_ms = now_ms;
     ha->alone.has_asked = settings->was_alone;
+    ha->restart.scheduled = settings->schedule.restart;
+    ha->restart.scheduled_start_id = settings->schedule.start_id;
+    ha->restart.is_inherited = true;
     ha->log.phase_since_ms = now_ms;
     ha->log.granted_ms = now_ms;
     cluster_init(&ha->cluster, FIRST_TTL_MS);

@@ -71,6 +71,12 @@ struct ha_dynamic {
  * without it has confirmed that it is away for longer (rule 42). */
 #define HA_ALONE_MS 60000
 
+/* A scheduled restart, as one daemon leaves it to the next. */
+struct ha_schedule {
+    struct ha_restart restart;
+    uint64_t start_id; /* Of the server that is to be restarted. */
+};
+
 struct ha_settings {
     uint64_t self;
     uint64_t start_id;            /* A random number that is not 0. */
@@ -79,6 +85,7 @@ struct ha_settings {
     bool witness;
     bool joins_only; /* Its cluster went on without its data, so no new one begins with them. */
     bool was_alone;  /* The daemon before was the only voter, under HA_ALONE_MS ago in this boot. */
+    struct ha_schedule schedule; /* Of the daemon before. Only ha_init() reads it. */
     bool can_bootstrap;    /* There is a section `bootstrap`, or initdb may run with defaults. */
     bool custom_bootstrap; /* It names a method of its own in place of initdb. */
     bool novote;           /* It stays a learner. */

@@ -273,6 +273,8 @@ struct ha_restarting {
     uint64_t timeout_ms;         /* 0: as configured. */
     struct ha_restart scheduled; /* The restart that is scheduled for later. */
     uint64_t scheduled_start_id; /* The server that ran when it was scheduled. */
+    uint64_t missed_wall_ms;     /* No daemon ran at this time of a schedule; 0: none. */
+    bool is_inherited;           /* The daemon before took the schedule. */
 };
 
 /* A new copy that somebody has asked for; see local.c. */

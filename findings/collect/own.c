@@ -2,6 +2,7 @@
  * What is the matter with this node, as only the node itself can know.
  */
 #include "base/time.h"
+#include "base/when.h"
 #include "findings/collect/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
@@ -70,6 +71,12 @@ static void collect_server(const struct ha *ha, struct findings *found)
     if (facts->observed && facts->run == PG_RUN_UP) {
         findings_add(
             found, facts->in_recovery ? FINDING_OBSERVED_STANDBY : FINDING_OBSERVED_PRIMARY);
+    }
+    if (ha->restart.missed_wall_ms != 0 && facts->start_id == ha->restart.scheduled_start_id) {
+        char time[WHEN_SIZE];
+
+        when_print(ha->restart.missed_wall_ms, ' ', time);
+        findings_add(found, FINDING_RESTART_MISSED, time);
     }
     if (facts->checkpoint_stuck) {
         findings_add(found, FINDING_CHECKPOINT_STUCK);

@@ -1,6 +1,6 @@
 /*
  * What only this node is asked for: to restart its PostgreSQL, to rebuild it, to read its
- * settings anew, to leave. Nothing of it is in the log, and it is forgotten when the daemon ends.
+ * settings anew, to leave. Nothing of it is in the log, and only a schedule outlives the daemon.
  */
 #include <stdio.h>
 
@@ -140,8 +140,15 @@ static void schedule(struct ha *ha, const struct ha_local *local)
     } else {
         ha->restart.scheduled = local->restart;
         ha->restart.scheduled_start_id = ha->facts.start_id;
+        ha->restart.missed_wall_ms = 0;
+        ha->restart.is_inherited = false;
         asks_reply(ha, local->id, 202, "Restart scheduled");
     }
+}
+
+struct ha_schedule ha_schedule(const struct ha *ha)
+{
+    return (struct ha_schedule){ha->restart.scheduled, ha->restart.scheduled_start_id};
 }
 
 static void unschedule(struct ha *ha, const struct ha_local *local)
@@ -330,8 +337,17 @@ static void look_at_schedule(struct ha *ha)
     }
     if (replaced) {
         why = "PostgreSQL was already started again";
-    } else if (time_since(ha->wall_ms, restart->at_wall_ms) > SCHEDULE_LATE_MS) {
+    } else if (
+        time_since(ha->wall_ms, restart->at_wall_ms) > SCHEDULE_LATE_MS ||
+        (ha->restart.is_inherited &&
+         time_since(ha->wall_ms, restart->at_wall_ms) >= time_since(ha->now_ms, ha->start_ms))) {
         why = "its time has passed";
+        ha->restart.missed_wall_ms = restart->at_wall_ms;
+    } else if (
+        ha->restart.is_inherited && time_since(ha->now_ms, ha->start_ms) < SCHEDULE_LATE_MS &&
+        (ha->facts.run != PG_RUN_UP || ha->cluster.config_version == 0 ||
+         ha->raft.leader_id == 0)) {
+        return; /* A new daemon knows neither its server nor a pause yet. */
     } else if (ha->dynamic.pause) {
         why = "the cluster is paused";
     } else {

@@ -114,6 +114,9 @@ uint32_t ha_primary_libraries(const struct ha *ha);
 /* When the PostgreSQL of this node last read its settings; 0: it is not known. */
 int64_t ha_server_reload_wall_ms(const struct ha *ha);
 
+/* The restart that is scheduled on this node. Its time is 0 if there is none. */
+struct ha_schedule ha_schedule(const struct ha *ha);
+
 /* What the PgBouncer beside this node is to do. */
 struct ha_pooler {
     bool holds; /* Clients wait, because the primary is about to stop and another one follows. */

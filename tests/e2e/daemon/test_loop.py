@@ -58,6 +58,7 @@ EXCEPTIONS = {
     ("pgbouncer_uv.c", "proc_find_socket_owner"): ONE_NAME,
     ("priority_uv.c", "proc_each_newest"): NO_LEASE,
     ("renewal_uv.c", "authority_keep"): "a start or reload writes the files that it then reads",
+    ("schedule_uv.c", "file_read"): NO_LEASE,
     ("settings_uv.c", "file_is_writable"): ONE_NAME,
     ("start_uv.c", "stat"): ONE_NAME,
     ("stop_uv.c", "proc_each_newest"): "the lease is lost, and the kill is most urgent",

@@ -1,5 +1,8 @@
 """What was set or begun, and then left alone, does not go wrong in silence."""
 
+import datetime
+import time
+
 import pytest
 
 from lab import Lab
@@ -36,3 +39,39 @@ def test_only_a_watchdog_rounds_the_ttl_up(lab: Lab) -> None:
     lab.wait_for(lambda: lab.state(node.name)["lease"]["ttl_ms"] == 10000, "whole seconds")
     assert device.read_text().startswith("Ctimeout=10\n")
     lab.patch_config(DCS)
+
+
+def test_the_next_daemon_makes_a_scheduled_restart_unless_it_is_overdue(lab: Lab) -> None:
+    name = lab.replicas()[0]
+    node = lab.nodes[name]
+    before = node.postmaster()
+
+    def schedule_and_die(seconds: int, **conditions: object) -> float:
+        at = time.time() + seconds
+        stamp = datetime.datetime.fromtimestamp(at, datetime.timezone.utc).isoformat()
+        lab.wait_for(lambda: not (node.raft / "restart").exists(), "no schedule on the disk")
+        lab.wait_until_healthy()
+        assert lab.rest(name, "/restart", "POST", {"schedule": stamp, **conditions})[0] == 202
+        lab.wait_for((node.raft / "restart").exists, "the schedule on the disk")
+        lab.kill_daemon(name)
+        return at
+
+    conditions = {"role": "replica", "restart_pending": True, "timeout": 77}
+    schedule_and_die(3600, **conditions)
+    lab.start(name)
+    lab.wait_for(lambda: lab.status(name, "/replica") == 200, "the next daemon")
+    assert conditions.items() <= lab.rest(name, "/patroni")[1]["scheduled_restart"].items()
+    assert lab.rest(name, "/restart", "DELETE")[0] == 200
+
+    at = schedule_and_die(8)
+    lab.wait_for(lambda: time.time() > at, "its time")
+    lab.start(name)
+    lab.wait_for(lambda: "restart_missed" in codes(lab, name), "the note")
+    lab.wait_for(lambda: lab.status(name, "/replica") == 200, "the next daemon")
+    assert node.postmaster() == before
+
+    at = schedule_and_die(15)
+    lab.start(name)
+    started = "SELECT 1 WHERE pg_postmaster_start_time() >= to_timestamp(%s)"
+    lab.wait_for(lambda: lab.try_sql(name, started, at), "the restart")
+    assert "restart_missed" not in codes(lab, name)
