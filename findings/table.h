@@ -71,7 +71,7 @@ ROW(DAEMON_STOPPED, MEMBER, WARNING, STATE, WORDS_DAEMON_STOPPED, "start it agai
 ROW(DAEMON_UNREACHABLE, MEMBER, WARNING, STATE,
     "its daemon is not reachable", "start it, or repair the network")
 ROW(POOLER_HELD, MEMBER, WARNING, STATE,
-    "the clients of its PgBouncer wait until then, or until somebody runs on that node",
+    "its PgBouncer was paused; if clients still wait there, run on that node",
     "psql -p 6432 -U pgbouncer pgbouncer -c RESUME")
 ROW(NAME_TAKEN, MEMBER, WARNING, STATE,
     "its settings have the name of the member \"{name}\"",

@@ -26,6 +26,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/os/run_uv.h"
 #include "pgctl/sql/login.h"
 #include "pgctl/sql/pgbouncer_stuck_pq.h"
 #include "pgctl/sql/sql_uv.h"
@@ -50,6 +51,7 @@ struct console {
     struct proc_user user;
     struct sql *sql;     /* NULL: there is nothing to do, or it has failed. */
     const char *command; /* What it does now; NULL: nothing. */
+    struct run *rescuer; /* See start_rescuer(); NULL: none runs. */
     enum state state;
     uint64_t read_number;   /* Of the file that it was last told to read; 0: none. */
     bool must_reload;       /* Even if that file has not changed. */
@@ -73,7 +75,7 @@ struct pgbouncer {
     bool has_certificate; /* Of ours. After a failure nobody knows which one it has read. */
     bool is_closing;
     bool is_closed;      /* The timer. */
-    uint32_t open_count; /* Connections, until libuv has closed them. */
+    uint32_t open_count; /* Connections and rescuers, until libuv has closed them. */
 
     /* The file. A worker thread has `text` while it writes. */
     char host[CONF_HOST_MAX];
@@ -478,6 +480,43 @@ static enum status dial(struct console *console, struct err *err)
     return status;
 }
 
+static void on_rescuer_done(void *owner, const struct run_result *result)
+{
+    struct console *console = owner;
+    char why[256];
+
+    if (!result->killed) {
+        run_explain(result, why, sizeof why);
+        log_warning("PgBouncer at %s stays paused if this daemon dies now: %s", console->host, why);
+    }
+    console->rescuer = NULL;
+    on_closed(console);
+}
+
+/* PgBouncer ends no PAUSE by itself. This shell gives RESUME when its pipe to the daemon breaks. */
+static void start_rescuer(struct console *console)
+{
+    static const struct run_events rescuer_events = {.done = on_rescuer_done};
+    const struct conf_pgbouncer *conf = console->pgbouncer->conf;
+    struct run_spec spec;
+
+    run_spec_init(&spec);
+    run_spec_shell(
+        &spec, "hash psql || exit; trap '' PIPE; while echo; do sleep 0.05; done; "
+               "exec psql >/dev/null 2>&1 -Xw -d pgbouncer -c RESUME");
+    run_spec_arg(&spec, "--host=%s", console->host);
+    run_spec_arg(&spec, "--port=%d", (int)conf->port);
+    run_spec_env(&spec, "PGUSER=%s", conf->username == NULL ? "" : conf->username);
+    run_spec_env(&spec, "PGPASSWORD=%s", conf->password == NULL ? "" : conf->password);
+    run_spec_env(&spec, "PGREQUIREAUTH=" LOGIN_NOT_CLEAR);
+    run_spec_env(&spec, "PGCONNECT_TIMEOUT=10");
+    if (proc_find_socket_owner(console->host, (unsigned)conf->port, &console->user)) {
+        spec.user = &console->user;
+    }
+    console->pgbouncer->open_count++;
+    console->rescuer = run_start(console->pgbouncer->loop, &spec, &rescuer_events, console);
+}
+
 static void tell(struct console *console, const char *command)
 {
     const uint32_t patience_ms = text_equal(command, "PAUSE") ? 0 : ANSWER_MS;
@@ -486,6 +525,9 @@ static void tell(struct console *console, const char *command)
 
     if (status == STATUS_OK) {
         console->command = command;
+        if (text_equal(command, "PAUSE") && console->rescuer == NULL) {
+            start_rescuer(console);
+        }
         if (text_equal(command, "RELOAD")) {
             console->read_number = console->pgbouncer->written_number;
             console->must_reload = false;
@@ -509,6 +551,10 @@ static bool advance_console(struct console *console)
         }
         hang_up(console); /* It would wait for transactions that nobody waits for any more. */
         console->state = STATE_UNKNOWN;
+    }
+    if (console->rescuer != NULL && !pgbouncer->holds &&
+        (console->state == STATE_OPEN || console->rests)) {
+        run_kill(console->rescuer);
     }
     command = next_command(console);
     if (command == NULL) {

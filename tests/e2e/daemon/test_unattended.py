@@ -1,11 +1,13 @@
 """What was set or begun, and then left alone, does not go wrong in silence."""
 
+import contextlib
 import datetime
 import time
 
 import pytest
 
-from lab import Lab
+import pooler
+from lab import Lab, dsn
 
 DCS = {"ttl": 10}
 pytestmark = pytest.mark.long
@@ -75,3 +77,26 @@ def test_the_next_daemon_makes_a_scheduled_restart_unless_it_is_overdue(lab: Lab
     started = "SELECT 1 WHERE pg_postmaster_start_time() >= to_timestamp(%s)"
     lab.wait_for(lambda: lab.try_sql(name, started, at), "the restart")
     assert "restart_missed" not in codes(lab, name)
+
+
+def test_pgbouncer_goes_on_if_its_daemon_dies_in_a_planned_change(lab: Lab) -> None:
+    primary, name = lab.primary(), lab.replicas()[0]
+    node = lab.nodes[name]
+    lab.nodes[primary].change_settings({"pgbouncer": {"pause_timeout": 30}})
+    node.change_settings({"pgbouncer": {"hosts": str(node.home)}})
+    log = lab.dir / f"pgbouncer-{name}.log"
+    pooled = dsn(node.address, pooler.PORT)
+    with pooler.pgbouncer(lab, name, node.home, f"[databases]\n* = host={node.address}"):
+        for each in (name, primary):
+            lab.kill_daemon(each)
+            lab.start(each)
+            lab.wait_until_healthy()
+        with contextlib.closing(lab.connect(pooled)) as slow:
+            slow.cursor().execute("BEGIN; SELECT 1")  # The change waits for this transaction.
+            with contextlib.suppress(TimeoutError):
+                lab.rest(primary, "/restart", "POST", {}, timeout=1)
+            lab.wait_for(lambda: "PAUSE command" in log.read_text(), "the pause")
+            assert "RESUME" not in log.read_text().split("PAUSE command")[-1]
+            lab.kill_daemon(name)
+        lab.wait_for(lambda: "RESUME" in log.read_text().split("PAUSE command")[-1], "its end")
+        assert lab.sql(pooled, "SELECT 1") == [(1,)]
