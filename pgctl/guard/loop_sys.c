@@ -716,6 +716,10 @@ void loop_run(struct loop *loop)
     while (!loop->exit) {
         turn(loop);
     }
+    /* In a pause the addresses outlast PostgreSQL, and nobody would remove them later. */
+    if (loop->address->is_here) {
+        address_drop(loop->address, &loop->address->wanted);
+    }
     log_info("leaving");
     note_flush(true);
 }
