@@ -310,6 +310,7 @@ struct conf {
     struct conf_watchdog watchdog;
     const struct node *vip; /* List of "address/bits"; NULL: none. */
     const char *vip_interface;
+    bool vip_switchover;
     bool vip_tickle;
     struct conf_tls tls;
     const char *on_event;

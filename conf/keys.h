@@ -270,6 +270,9 @@
     X("vip_interface", "VIP_INTERFACE", TEXT, vip_interface, "", NULL, "eth0", RESTART,            \
       "The addresses of vip are set on this interface. Without it, it is the one that is in the "  \
       "same network.")                                                                             \
+    X("vip_switchover", "VIP_SWITCHOVER", BOOL, vip_switchover, "", "false", NULL, RELOAD,         \
+      "If the interface of vip loses its link on the primary, it switches over to a node that "    \
+      "has its link, at most once an hour.")                                                       \
     X("vip_tickle", "VIP_TICKLE", BOOL, vip_tickle, "", "true", NULL, RELOAD,                      \
       "The node that takes the addresses of vip over ends the dead sessions of the old primary, "  \
       "which would otherwise hang. With false this node neither ends any nor reports its own.")    \

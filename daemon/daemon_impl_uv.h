@@ -91,6 +91,8 @@ struct daemon {
     struct surroundings *surroundings; /* NULL while this node waits to join. */
     struct renewal *renewal;           /* NULL: the settings have had no authority. */
     struct tickle *tickle;             /* NULL: this node has no `vip`. */
+    uint64_t carrier_due_ms;           /* carrier_uv.c asks for no switchover before this. */
+    uint64_t carrier_epoch;            /* The epoch that it has asked to end; 0: none. */
 
     struct alone_note { /* See alone_uv.c. */
         uv_work_t work;
@@ -173,6 +175,10 @@ void alone_keep_note(struct daemon *daemon); /* Call this before each wait of th
 /* Sets `schedule` if the daemon before has left one. */
 void schedule_load(struct daemon *daemon, struct ha_schedule *schedule);
 void schedule_keep(struct daemon *daemon); /* Call this before each wait of the loop. */
+
+/* --- carrier_uv.c --- */
+
+void carrier_watch(struct daemon *daemon); /* Call this at the start, and every few seconds. */
 
 /* --- hosts_uv.c --- */
 

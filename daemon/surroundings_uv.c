@@ -55,6 +55,9 @@ static void on_timer(uv_timer_t *timer)
         found.wal_size_bytes = machine->disks[machine->wal_disk].size_bytes;
     }
     daemon_feed(daemon, (struct ha_event){.kind = HA_EVENT_SURROUNDINGS, .surroundings = &found});
+    if (!daemon->closing) {
+        carrier_watch(daemon);
+    }
 }
 
 void surroundings_open(struct daemon *daemon)
@@ -63,6 +66,7 @@ void surroundings_open(struct daemon *daemon)
     int rc;
 
     ASSERT(around != NULL);
+    carrier_watch(daemon);
     around->daemon = daemon;
     around->doors = doors_create(&daemon->loop);
     rc = uv_timer_init(&daemon->loop, &around->timer);

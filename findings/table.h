@@ -326,6 +326,11 @@ ROW(VIP_WITHOUT_INTERFACE, ADDRESS, WARNING, SHUTS_OUT | RANKS_LAST,
     "vip: no interface is in the network of {*address};", "set vip_interface")
 ROW(VIP_NOT_SET, ADDRESS, WARNING, SHUTS_OUT | RANKS_LAST, "vip: {why}", "")
 
+TOPIC(LINK, "The link of the floating address")
+ROW(VIP_LINK_DOWN, LINK, WARNING, SHUTS_OUT | RANKS_LAST,
+    "vip: the interface {*interface} is down or has no carrier, so no client reaches {address} here",
+    "repair that link; if this is the primary, run " CTL("switchover"))
+
 TOPIC(LOCALE, "Locales")
 ROW(LOCALE_MISSING, LOCALE, WARNING, SHUTS_OUT | RANKS_LAST,
     "nobody can log in to a database here, because this machine lacks its locale{name};",

@@ -100,6 +100,8 @@ void local_ask_reload(struct local *local);
 
 /* This node has the addresses of the primary (`vip`) while `epoch` serves; 0: it has none. */
 void local_set_address(struct local *local, uint64_t epoch);
+/* True if the interface of one of these addresses is down, or has no carrier. */
+bool local_lacks_link(const struct local *local);
 
 /* Whether the cluster went on without this node. If so, the data directory says it until its server
  * follows a primary or becomes one. */

@@ -6,7 +6,6 @@
 #include "pgctl/local/service/address_uv.h"
 
 #include <string.h>
-#include <uv.h>
 
 #include "base/clock_sys.h"
 #include "base/ip_sys.h"
@@ -16,6 +15,7 @@
 #include "conf/value.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/os/interface_sys.h"
 
 /* An interface may come up later, or lose its addresses when its link or its settings change. And a
  * neighbour that did not hear of the change still sends to the old primary. */
@@ -27,6 +27,8 @@ struct addresses {
      * none. */
     uint64_t told;
     uint64_t told_ms;
+    uint64_t links_ms; /* When watch_links() looks again. */
+    bool lacks_link;
     bool missing;            /* No interface was found for one of them. */
     bool done;               /* The guard has done all that it was told. */
     char asked[PG_VIP_SIZE]; /* Those that it was told to set. */
@@ -35,40 +37,27 @@ LOCAL_STATE(addresses);
 
 #define ADDRESS_UNTOLD UINT64_MAX /* This guard has not heard of them from us. */
 
-/* Whether it has another address in the same network. */
-static bool is_near(const uv_interface_address_t *interface, const struct guard_address_item *item)
+static void watch_links(struct local *local)
 {
-    struct ip wanted;
-    struct ip own;
-    struct ip netmask;
+    struct addresses *addresses = local->addresses;
+    struct guard_address_item item;
+    struct findings found = {0};
 
-    return ip_parse(item->address, &wanted) && ip_of_socket_address(&interface->address, &own) &&
-           ip_of_socket_address(&interface->netmask, &netmask) &&
-           ip_is_in_network(&wanted, &own, &netmask) && !ip_equal(&wanted, &own);
-}
-
-/* The one of the settings, or else the one that is in the same network. */
-static bool find_interface(const struct local *local, struct guard_address_item *item)
-{
-    uv_interface_address_t *interfaces = NULL;
-    int count = 0;
-    bool found = local->conf->vip_interface != NULL;
-
-    if (found) {
-        text_copy_cut(item->interface, sizeof item->interface, local->conf->vip_interface);
-        return true;
-    }
-    if (uv_interface_addresses(&interfaces, &count) != 0) {
-        return false;
-    }
-    for (int i = 0; i < count && !found; i++) {
-        found = is_near(&interfaces[i], item);
-        if (found) {
-            text_copy_cut(item->interface, sizeof item->interface, interfaces[i].name);
+    addresses->lacks_link = false;
+    for (const struct node *at = local->conf->vip->first; at != NULL; at = at->next) {
+        if (value_network(node_text(at), item.address, sizeof item.address, &item.bits) &&
+            interface_find(local->conf->vip_interface, &item) == INTERFACE_DOWN) {
+            findings_add(&found, FINDING_VIP_LINK_DOWN, item.interface, item.address);
+            addresses->lacks_link = true;
         }
     }
-    uv_free_interface_addresses(interfaces, count);
-    return found;
+    addresses->links_ms = clock_boot_ms() + (addresses->lacks_link ? AGAIN_MS / 10 : AGAIN_MS);
+    (void)problem_tell(local, TOPIC_LINK, &found);
+}
+
+bool local_lacks_link(const struct local *local)
+{
+    return local->addresses->lacks_link;
 }
 
 /* In one spelling, because the members compare them. */
@@ -125,7 +114,8 @@ static void tell_guard(struct local *local, uint64_t epoch)
         if (!value_network(node_text(at), item->address, sizeof item->address, &item->bits)) {
             continue; /* The settings were refused. */
         }
-        if (!find_interface(local, item)) {
+        if (interface_find(local->conf->vip_interface, item) == INTERFACE_NONE &&
+            local->conf->vip_interface == NULL) {
             (void)problem_set(local, FINDING_VIP_WITHOUT_INTERFACE, node_text(at));
             local->addresses->missing = true;
             continue;
@@ -177,6 +167,9 @@ void local_set_address(struct local *local, uint64_t epoch)
                          ((epoch == 0 && local->addresses->done) ||
                           time_since(now_ms, local->addresses->told_ms) < AGAIN_MS);
 
+    if (local->conf->vip != NULL && now_ms >= local->addresses->links_ms) {
+        watch_links(local);
+    }
     if (local->conf->vip == NULL || is_told || !guard_client_is_up(&local->guard) ||
         (epoch == 0 && may_serve)) {
         return;

@@ -33,3 +33,38 @@ def test_in_a_pause_it_outlasts_the_daemon_only_beside_a_server(lab: Lab) -> Non
     lab.start(primary)
     lab.ctl("resume")
     lab.wait_for(lambda: VIP in ip(lab, lab.wait_for_primary(), "addr"), "the address again")
+
+
+def test_a_primary_without_carrier_hands_over_once_to_a_node_that_has_it(lab: Lab) -> None:
+    def are_named(*names: str) -> bool:
+        return set(names) == {name for name, member in (lab.members() or {}).items()
+                              if "front is down or has no carrier" in member.get("problem", "")}
+
+    def stays(why: str) -> None:
+        lab.wait_while(lambda: lab.primary() == old, 13, why)
+
+    for name, node in lab.nodes.items():
+        for words in ("link add front type veth peer name cable", "link set front up",
+                      "link set cable up", f"addr add 10.78.0.{name[1:]}/24 dev front"):
+            ip(lab, name, words)
+        node.change_settings({"vip": ["10.78.0.50/24"], "vip_switchover": False})
+        lab.kill_daemon(name)
+        lab.start(name)
+        lab.wait_until_healthy()
+    old, (unplugged, sound) = lab.primary(), lab.replicas()
+    for name in (old, unplugged):
+        ip(lab, name, "link set cable down")
+    lab.wait_for(lambda: are_named(old, unplugged), "both links to be named")
+    assert "vip_interface" not in lab.ctl("list").stdout
+    stays("nobody has asked for a switchover")
+    lab.nodes[old].change_settings({"vip_switchover": True})
+    lab.ctl("reload", "demo", old, "--force")
+    lab.wait_for(lambda: "10.78.0.50" in ip(lab, sound, "addr"), "the address at the link")
+    assert "10.78.0.50" not in ip(lab, old, "addr")
+    lab.wait_until_healthy()
+    assert "vip_switchover" in lab.ctl("why").stdout
+    lab.ctl("switchover", "--candidate", old, "--force")
+    lab.wait_until_healthy()
+    stays("it has handed over once")
+    ip(lab, old, "link set cable up")
+    lab.wait_for(lambda: are_named(unplugged), "the end of the finding")
