@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "daemon/daemon_impl_uv.h"
+#include "findings/collect/collect.h"
 #include "findings/collect/doors_uv.h"
 #include "ha/report/view.h"
 
@@ -46,6 +47,12 @@ static void on_timer(uv_timer_t *timer)
     doors_try_poolers(around->doors, &daemon->conf.conf.pgbouncer, &found.findings);
     if (daemon->local != NULL) {
         local_compare_libraries(daemon->local, ha_primary_libraries(engine_ha(daemon->engine)));
+    }
+    if (daemon->local != NULL && local_may_have_subscribers_ahead(daemon->local)) {
+        uint32_t count;
+        const struct pg_lost_wal *lost = local_lost(daemon->local, &count);
+
+        collect_subscribers(engine_ha(daemon->engine), lost, count, &found.findings);
     }
     tell_names(&daemon->conf.conf.tls, &found);
     text_copy_cut(found.libc, sizeof found.libc, machine->libc);

@@ -448,6 +448,11 @@ ROW(SUBSCRIBER_AHEAD, SLOTS, WARNING, 0,
     "the subscriber of the logical slot \"{*slot}\" was too far ahead at a failover, and lacks "
     "changes",
     "see \"A logical slot is lost\"")
+ROW(SUBSCRIBERS_MAY_LACK, SLOTS, WARNING, 0,
+    "logical subscribers may miss the first commits of epoch {*epoch}, because \"{former}\" may have "
+    "sent them more WAL than the failover has skipped",
+    "start that node; if this stays, compare their tables, and add subscribers_may_lack:{epoch} to "
+    "accept_findings")
 ROW(SLOT_DIFFERS, SLOTS, WARNING, 0,
     "the logical slot \"{*slot}\" has another plugin or database than `slots` names",
     "change the settings, or drop the slot")

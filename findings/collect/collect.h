@@ -13,6 +13,7 @@ struct ha_clients;
 struct ha_member_view;
 struct ha_status;
 struct ha_view;
+struct pg_lost_wal;
 
 /* --- What only this node can know. It travels in its status. --- */
 
@@ -27,6 +28,10 @@ void collect_clients(const struct ha *ha, struct findings *found);
 /* clients.c: fills what the members compare, and what their decisions need of the `own` findings.
  * `clients` is zero before. */
 void collect_for_peers(const struct ha *ha, const struct findings *own, struct ha_clients *clients);
+
+/* subscribers.c: for a cluster with logical slots. `lost` are the reports of this node. */
+void collect_subscribers(
+    const struct ha *ha, const struct pg_lost_wal *lost, uint32_t count, struct findings *found);
 
 /* --- What each node sees in the statuses. --- */
 

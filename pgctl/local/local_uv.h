@@ -110,6 +110,9 @@ void local_set_left_behind(struct local *local, bool is_left_behind);
 /* The number by which backups name this cluster as their maker. */
 void local_set_cluster(struct local *local, uint32_t cluster);
 
+/* True if the cluster keeps a logical slot whose subscriber does not wait for the replicas. */
+bool local_may_have_subscribers_ahead(const struct local *local);
+
 /* The reports of transactions that only this node had, the newest first. */
 const struct pg_lost_wal *local_lost(const struct local *local, uint32_t *count);
 

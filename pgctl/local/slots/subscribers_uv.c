@@ -69,3 +69,17 @@ void subscribers_note_wait(
         local->logical->ended_ms = 0; /* The next round tells it. */
     }
 }
+
+bool local_may_have_subscribers_ahead(const struct local *local)
+{
+    const struct conf_dynamic *dynamic = &local->dynamic;
+
+    for (uint32_t i = 0; i < dynamic->permanent.count; i++) {
+        if (logical_is_kept(local, &dynamic->permanent.items[i])) {
+            return true;
+        }
+    }
+    return (local->facts.has_failover_slots || local->slots.failover_slots != 0) &&
+           (!dynamic->manage_synchronized_standby_slots ||
+            dynamic->synchronous_mode == CONF_SYNC_OFF);
+}
