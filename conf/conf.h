@@ -142,6 +142,7 @@ struct conf_raft {
     const char *keyfile;
     const char *cafile;
     bool insecure;
+    bool wait_for_partners;
     int64_t heartbeat_ms;
 };
 

@@ -482,6 +482,7 @@ static bool may_be_foreign(const struct node *root, const char *path)
         {"on_event_risk_delay",              NULL                  },
         {"pgbouncer.kill_on_failover",       NULL                  },
         {"port_probe_interval",              NULL                  },
+        {"raft.wait_for_partners",           NULL                  },
         {"shared_authority",                 NULL                  },
         {"tls",                              "tls.authority_secret"},
         {"tuned_for",                        NULL                  },

@@ -5,7 +5,10 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
+#include "base/text.h"
+#include "conf/history_file.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/memory_sys.h"
 #include "pgctl/datadir/files_sys.h"
@@ -62,6 +65,28 @@ void daemon_feed(struct daemon *daemon, struct ha_event event)
     engine_feed(daemon->engine, daemon_time(), event);
 }
 
+static bool store_has(const struct daemon *daemon, const char *name)
+{
+    char path[sizeof daemon->data_dir + 32];
+
+    text_print(path, sizeof path, "%s/%s", daemon->data_dir, name);
+    return file_exists(path);
+}
+
+/* If the data have served in a cluster, a silent partner may still have its store. `remove` and
+ * `upgrade` empty the stores on purpose, and each leaves a file. */
+static void limit_forming(struct daemon *daemon)
+{
+    const struct conf *conf = &daemon->conf.conf;
+    const struct pg_record record =
+        conf->witness ? (struct pg_record){0} : files_peek_record(conf->postgresql.data_dir);
+
+    daemon->joins_only = record.left_behind;
+    daemon->waits_for_partners = (conf->raft.wait_for_partners || record.marker_epoch != 0) &&
+                                 !store_has(daemon, "data.mdb.removed") &&
+                                 !store_has(daemon, HISTORY_FILE_NAME);
+}
+
 enum status daemon_open_engine(struct daemon *daemon, struct err *err)
 {
     struct raft_settings raft;
@@ -77,8 +102,7 @@ enum status daemon_open_engine(struct daemon *daemon, struct err *err)
 
         ASSERT(memory != NULL);
         memory_keep_sparse(memory, engine_size());
-        daemon->joins_only = !daemon->conf.conf.witness &&
-                             files_is_left_behind(daemon->conf.conf.postgresql.data_dir);
+        limit_forming(daemon);
         settings_raft(daemon, &raft);
         settings_ha(daemon, &ha);
         ha.was_alone = alone_was_lately(daemon);

@@ -64,6 +64,7 @@ void settings_raft(const struct daemon *daemon, struct raft_settings *settings)
     settings->random_seed = clock_random_u64();
     settings->new_cluster_id = clock_random_u64() | 1;
     settings->joins_only = daemon->joins_only;
+    settings->waits_for_seeds = daemon->waits_for_partners;
 }
 
 static void write_tags(const struct conf_tags *tags, char *json, size_t size)
@@ -103,6 +104,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
         member->pg_port = (uint16_t)conf->postgresql.connect_address.port;
     }
     settings->joins_only = daemon->joins_only;
+    settings->waits_for_partners = daemon->waits_for_partners;
     settings->witness = conf->witness;
     /* With this method of `setup`, the data come from a node that may start later. */
     settings->can_bootstrap =

@@ -84,7 +84,8 @@ struct ha_settings {
     struct cluster_member member; /* Name and addresses from the settings. `id` is this node. */
     bool witness;
     bool joins_only; /* Its cluster went on without its data, so no new one begins with them. */
-    bool was_alone;  /* The daemon before was the only voter, under HA_ALONE_MS ago in this boot. */
+    bool waits_for_partners; /* No new cluster begins without all listed nodes. */
+    bool was_alone; /* The daemon before was the only voter, under HA_ALONE_MS ago in this boot. */
     struct ha_schedule schedule; /* Of the daemon before. Only ha_init() reads it. */
     bool can_bootstrap;    /* There is a section `bootstrap`, or initdb may run with defaults. */
     bool custom_bootstrap; /* It names a method of its own in place of initdb. */

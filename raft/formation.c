@@ -15,6 +15,13 @@
 
 bool raft_may_form(const struct raft *raft)
 {
+    for (uint32_t i = 0; i < raft->peer_count && raft->settings.waits_for_seeds; i++) {
+        const struct peer *peer = &raft->peers[i];
+
+        if (peer->seed && !(peer->empty && raft_peer_is_fresh(raft, peer))) {
+            return false;
+        }
+    }
     return !raft->settings.joins_only;
 }
 
@@ -277,6 +284,8 @@ void raft_formation_tick(struct raft *raft)
 {
     if (raft_is_empty(raft) && raft_may_form(raft)) {
         try_to_form(raft);
+    } else {
+        raft->form_ms = 0;
     }
     check_future(raft);
 }

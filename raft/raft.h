@@ -334,6 +334,7 @@ struct raft_settings {
     uint64_t random_seed;
     uint64_t new_cluster_id; /* An odd random number that is used if this node forms the cluster. */
     bool joins_only;         /* An empty node takes no part in forming a cluster. */
+    bool waits_for_seeds;    /* The same, until it hears that all seeds are empty too. */
     uint64_t claims[RAFT_CLAIMS]; /* 0: none. */
 };
 

@@ -57,7 +57,12 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
     if (ha->raft.member_count == 0 && ha->facts.record.marker_epoch != 0) {
         return "the Raft store of this node is empty, and no majority lets it in again: start the "
                "nodes that are down; if most stores were lost, run \"" CTL_NAME
-               " recover\" on the node with the newest data";
+               " recover\" on the node with the newest data; if all were, take nodes that are gone "
+               "for good out of raft.partner_addrs";
+    }
+    if (ha->raft.member_count == 0 && ha->settings.waits_for_partners) {
+        return "this node is empty, and waits for all nodes of raft.partner_addrs: start them; if "
+               "only one still has its data, run \"" CTL_NAME " recover\" there";
     }
     if (are_stores_lost(ha)) {
         return "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME

@@ -297,14 +297,14 @@ static void read_record(const struct files *files, struct files_look *look)
     }
 }
 
-bool files_is_left_behind(const char *data_dir)
+struct pg_record files_peek_record(const char *data_dir)
 {
     struct files files = {.daemon_id = 0};
     struct files_look look = {.has_record = false};
 
     text_copy_cut(files.data_dir, sizeof files.data_dir, data_dir);
     read_record(&files, &look);
-    return look.record.left_behind;
+    return look.record;
 }
 
 enum files_signal files_read_signal(const struct files *files)

@@ -105,8 +105,8 @@ struct files_look {
 
 void files_look_at(const struct files *files, struct files_look *look);
 
-/* What the record of a data directory says; see pg_record. False if there is none. */
-bool files_is_left_behind(const char *data_dir);
+/* What the record of a data directory says; see pg_record. All zero if there is none. */
+struct pg_record files_peek_record(const char *data_dir);
 
 #define FILES_FSTAB "/etc/fstab"
 

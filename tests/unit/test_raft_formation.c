@@ -93,6 +93,26 @@ static void test_a_minority_never_forms(void **state)
     raft_cluster_destroy(cluster);
 }
 
+/* One such node in the pair is enough, whether or not it has the smaller id. */
+static void test_a_node_that_waits_for_its_seeds_forms_only_with_all(void **state)
+{
+    (void)state;
+    for (uint32_t waiting = 1; waiting <= 3; waiting++) {
+        struct raft_cluster *cluster = raft_cluster_create(3, 11);
+
+        for (uint32_t i = 0; i < 2; i++) {
+            cluster->nodes[i].waits_for_seeds = (waiting >> i & 1) != 0;
+            raft_cluster_start(&cluster->nodes[i]);
+        }
+        raft_cluster_run(cluster, 30000);
+        assert_int_equal(count_in_a_cluster(cluster), 0);
+        raft_cluster_start(&cluster->nodes[2]);
+        raft_cluster_run(cluster, 10000);
+        assert_int_equal(count_in_a_cluster(cluster), 3);
+        raft_cluster_destroy(cluster);
+    }
+}
+
 /* Each pair in turn, so that the smallest id is once among them and once not. */
 /* Their cluster went on without them, and may only be away for a moment. */
 static void test_who_only_joins_is_not_counted(void **state)
@@ -340,6 +360,7 @@ int main(void)
         cmocka_unit_test(test_a_majority_waits_for_the_others_and_then_forms),
         cmocka_unit_test(test_a_seed_with_another_spelling_counts_once),
         cmocka_unit_test(test_a_minority_never_forms),
+        cmocka_unit_test(test_a_node_that_waits_for_its_seeds_forms_only_with_all),
         cmocka_unit_test(test_who_only_joins_is_not_counted),
         cmocka_unit_test(test_nobody_forms_while_two_have_the_same_claim),
         cmocka_unit_test(test_nobody_forms_while_it_is_not_heard),

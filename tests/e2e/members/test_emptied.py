@@ -1,0 +1,43 @@
+"""Two emptied nodes of three begin no second cluster while the third is away."""
+
+import shutil
+
+import pytest
+
+from lab import Lab, own_by_postgres
+
+DCS = {"ttl": 10}
+pytestmark = pytest.mark.long
+
+
+@pytest.mark.parametrize("keep_data", [True, False])
+def test_they_wait_and_recover_on_the_third_makes_all_whole(lab: Lab, keep_data: bool) -> None:
+    third, emptied = lab.primary(), lab.replicas()
+    lab.sql(third, f"CREATE TABLE kept_{keep_data} AS SELECT 1")
+    lab.wait_until_replicated(replayed=True)
+    for name in (*emptied, third):
+        lab.kill_node(name)
+    for node in map(lab.node, emptied):
+        shutil.rmtree(node.raft)
+        node.raft.mkdir()
+        own_by_postgres(node.raft)
+        if not keep_data:
+            shutil.rmtree(node.data)
+            node.change_settings({"raft": {"wait_for_partners": True}})
+
+    def says(name: str, words: str) -> bool:
+        return (lab.members_seen_by(name) is not None
+                and words in lab.rest(name, "/cluster")[1].get("problem", ""))
+
+    def both_wait() -> bool:
+        return all(says(name, "raft.partner_addrs") for name in emptied)
+
+    lab.start(*emptied)
+    lab.wait_for(both_wait, "the reason")
+    lab.wait_while(both_wait, 8, "no cluster begins")
+    lab.start(third)
+    lab.wait_for(lambda: says(third, "too many voters were lost"), "the advice")
+    lab.ctl("recover", "--force", on=third)
+    lab.wait_until_healthy()
+    for name in lab.nodes:
+        assert lab.sql(name, f"TABLE kept_{keep_data}") == [(1,)]
