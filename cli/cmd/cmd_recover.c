@@ -80,7 +80,8 @@ static int make_primary(struct ctl *ctl, const char *name)
             is_asked = true;
             ctl_put_text(ctl, body, "candidate", name);
             if (era_ask(ctl, "/failover", body) != CTL_OK) {
-                return CTL_FAILED;
+                (void)printf(
+                    "The cluster may have just chosen %s by itself. Waiting for that.\n", name);
             }
         }
         if (!await_more(&await)) {

@@ -1635,6 +1635,16 @@ def go_on_alone(cluster, config, **n1):
     return well(cluster.ctl("recover", "--force"))
 
 
+def test_a_recovery_succeeds_if_the_cluster_is_quicker_than_its_failover(cluster):
+    def refuse():
+        cluster.answer_all("GET /cluster", 200, cluster.view)
+        return 412, '"n1" is the leader already'
+
+    for node in cluster.nodes.values():
+        node.answers["POST /failover"] = refuse
+    assert "n1 is the primary" in go_on_alone(cluster, {}, role="replica", state="running")
+
+
 def test_a_recovery_ends_a_pause(cluster):
     """In a pause nobody would start PostgreSQL on the node that goes on alone."""
     go_on_alone(cluster, {"pause": True})
