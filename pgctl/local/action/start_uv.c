@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "base/text.h"
@@ -67,6 +68,16 @@
 
 void local_dismiss_guard(struct local *local)
 {
+    static const struct guard_address none;
+    char path[FILES_PATH_SIZE + sizeof "/postmaster.pid"];
+
+    /* `pg_ctl stop` returns before the last process is gone. Until then the guard refuses to end,
+     * and would keep the floating address of a pause for good. */
+    text_print(path, sizeof path, "%s/postmaster.pid", local->files.data_dir);
+    if (local->is_free && local->conf->vip != NULL && local->status.phase != GUARD_PHASE_IDLE &&
+        !file_exists(path) && guard_client_address(&local->guard, &none) == 0) {
+        log_warning("the guard could not be told to remove the floating address");
+    }
     if (guard_client_is_up(&local->guard) && guard_client_shutdown(&local->guard) == 0) {
         log_warning("the guard could not be told to end");
     }

@@ -1,5 +1,7 @@
 """The floating address does not stay where it serves nobody."""
 
+import os
+import signal
 import subprocess
 
 import pytest
@@ -33,6 +35,19 @@ def test_in_a_pause_it_outlasts_the_daemon_only_beside_a_server(lab: Lab) -> Non
     lab.start(primary)
     lab.ctl("resume")
     lab.wait_for(lambda: VIP in ip(lab, lab.wait_for_primary(), "addr"), "the address again")
+
+
+def test_it_also_goes_if_the_daemon_stops_in_the_last_moment_of_the_postmaster(lab: Lab) -> None:
+    node = lab.nodes[lab.primary()]
+    lab.ctl("pause", "--wait")
+    postmaster = node.postmaster()
+    os.kill(postmaster, signal.SIGSTOP)
+    (node.data / "postmaster.pid").unlink()  # With this, pg_ctl says "server stopped".
+    lab.stop_daemon(node.name)
+    lab.wait_for(lambda: VIP not in ip(lab, node.name, "addr"), "the end of the address")
+    os.kill(postmaster, signal.SIGKILL)
+    lab.start(node.name)
+    lab.ctl("resume")
 
 
 def test_a_primary_without_carrier_hands_over_once_to_a_node_that_has_it(lab: Lab) -> None:

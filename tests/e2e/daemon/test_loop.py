@@ -62,6 +62,7 @@ EXCEPTIONS = {
     ("schedule_uv.c", "file_read"): NO_LEASE,
     ("settings_uv.c", "file_is_writable"): ONE_NAME,
     ("start_uv.c", "stat"): ONE_NAME,
+    ("start_uv.c", "file_exists"): NO_LEASE,
     ("stop_uv.c", "proc_each_newest"): "the lease is lost, and the kill is most urgent",
     ("store_uv.c", "file_make_dirs"): NO_LEASE,
     ("store_uv.c", "files_check_listed_volume"): NO_LEASE,
