@@ -9,7 +9,7 @@ from lab import ROOT
 
 def steps_of(source: str, table: str) -> tuple[str, ...]:
     """The names in a table of steps of this C file, so that a new step is tested by itself."""
-    rows = (ROOT / source).read_text().split(f" {table}[] = {{")[1].split("\n};")[0]
+    rows = (ROOT / source).read_text().split(f" {table}[] = {{")[1].split("};")[0]
     return tuple(re.findall(r'\{\s*(?:\.name = )?"([^"]+)"', rows))
 
 
