@@ -98,7 +98,7 @@ static bool is_last_primary_empty(struct ctl *ctl, const struct node *cluster)
         (void)printf(
             "The last primary %s runs without its Raft store, and may still have the newest data. "
             "To keep them, see \"The last primary has lost its Raft store\" in "
-            "troubleshooting.md.\n",
+            "recover.md.\n",
             name);
         return false;
     }

@@ -117,6 +117,8 @@ raft:
   #bind_addr: 0.0.0.0:2222
   # The raft.self_addr of every other node. It is read until the node has joined; from then on the cluster's own list counts. (default port 2222; restart)
   partner_addrs: ["10.0.0.2:2222", "10.0.0.3:2222"]
+  # A new cluster begins only with all nodes of raft.partner_addrs, and not with a majority. So nodes that have lost their disks begin no second one. (default false; restart)
+  #wait_for_partners: false
   # The present addresses of nodes whose raft.self_addr is an address that they had before. (restart)
   #moved_addrs: {"10.0.0.2:2222": "10.9.0.2:2222"}
   # The directory of the replicated log. (default .; restart)
@@ -209,6 +211,11 @@ bootstrap:
       #memory: 8GB
       # The numbers of parallel workers follow from this many processors in the same way. (1..; reload)
       #processors: 4
+      measured:
+        # What `pgbatonctl tune` has last found. It keeps a tuned_for.memory that is lower. (1..; reload)
+        #memory: 8GB
+        # The same for tuned_for.processors. (1..; reload)
+        #processors: 4
     # Nothing happens by itself: no failover, and nobody starts or stops PostgreSQL. (default false; reload)
     #pause: false
     pgbaton_operation:
@@ -304,6 +311,8 @@ tags:
 #vip: [10.0.0.100/24]
 # The addresses of vip are set on this interface. Without it, it is the one that is in the same network. (restart)
 #vip_interface: eth0
+# If the interface of vip loses its link on the primary, it switches over to a node that has its link, at most once an hour. (default false; reload)
+#vip_switchover: false
 # The node that takes the addresses of vip over ends the dead sessions of the old primary, which would otherwise hang. With false this node neither ends any nor reports its own. (default true; reload)
 #vip_tickle: true
 

@@ -47,6 +47,10 @@ nav:
           - docs/own-catalogue.md
       - Connect and replicate:
           - docs/clients.md
+          - docs/floating-address.md
+          - docs/haproxy.md
+          - docs/pgbouncer.md
+          - docs/callbacks.md
           - docs/replication.md
           - docs/logical-slots.md
           - docs/sites.md
@@ -68,7 +72,10 @@ nav:
           - docs/backup-tools.md
           - docs/troubleshooting.md
           - docs/failover.md
+          - docs/recover.md
           - docs/rebuild.md
+          - docs/lost-transactions.md
+          - docs/support.md
       - Secure:
           - docs/security.md
           - docs/tls.md
@@ -78,6 +85,7 @@ nav:
   - Concepts:
       - How it works: docs/concepts.md
       - docs/verdict.md
+      - docs/known-limits.md
       - docs/performance.md
   - Reference:
       - docs/reference/cli.md

@@ -75,7 +75,7 @@ def set_kernel(lab):
 @contextlib.contextmanager
 def pgbouncer(lab):
     """On the client, before the present primary, with the page's settings for TCP."""
-    [ini] = manual.blocks(manual.page("clients"), "ini")
+    [ini] = manual.blocks(manual.page("pgbouncer"), "ini")
     tcp = "".join(line for line in ini.splitlines(keepends=True) if line.startswith("tcp_"))
     folder = lab.dir / "pooler"
     folder.mkdir(exist_ok=True)

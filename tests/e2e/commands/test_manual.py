@@ -181,7 +181,7 @@ def without_comments(text):
 
 def test_the_samples_are_what_setup_writes(cluster):
     first, spare = cluster.machines["n1"], cluster.machines["n4"]
-    clients = manual.page("clients")
+    clients = "".join(map(manual.page, ("floating-address", "haproxy", "pgbouncer", "callbacks")))
     [haproxy] = manual.blocks(clients, "haproxy")
     assert here(haproxy) in (first.root / "etc/pgbaton/haproxy.cfg").read_text()
     vip, pgbouncer, _ = (yaml.safe_load(here(text)) for text in manual.blocks(clients, "yaml"))

@@ -170,7 +170,7 @@ def test_list_leads_back_to_a_primary_that_an_unfinished_failover_has_stopped(la
 
 @pytest.mark.long
 def test_a_last_primary_without_its_raft_store_keeps_its_data_in_a_new_cluster(lab):
-    """The steps of troubleshooting.md."""
+    """The steps of recover.md."""
     old, first, second = whole(lab)
     lab.patch_config({"retry_timeout": 17})
     leave_alone_and_stop(lab, old, [second, first])

@@ -1,4 +1,4 @@
-"""A PgBouncer on each node, as docs/clients.md has it, and pgbench through all of them."""
+"""A PgBouncer on each node, as docs/pgbouncer.md has it, and pgbench through all of them."""
 
 import contextlib
 import subprocess
