@@ -215,8 +215,8 @@ static bool back_goes_on(const struct job *job, const struct job *fresh)
     }
     /* A first node that refuses the code has begun anew. */
     return fresh->meeting.from != NULL && text_equal(fresh->meeting.from, job->meeting.from) &&
-           (job->operation.had_worker || step->phase == OPERATION_FINAL ||
-            (job->how[0] != '\0' && away.status != STATUS_REFUSED));
+           (step->phase == OPERATION_FINAL ||
+            ((job->operation.had_worker || job->how[0] != '\0') && away.status != STATUS_REFUSED));
 }
 
 /* The way back also works without a journal, and then ends whatever else runs here. */

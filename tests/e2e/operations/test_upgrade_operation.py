@@ -159,3 +159,22 @@ def test_a_journal_that_cannot_be_followed_is_refused(cluster, tmp_path, journal
     make_upgraded(tmp_path, cluster.settings)
     (tmp_path / "raft/upgrade.json").write_text(json.dumps(journal))
     refused(cluster.ctl("upgrade", "--to", "18"), words)
+
+
+@pytest.mark.long
+def test_a_waiting_node_takes_the_new_code_of_a_repeated_way_back():
+    with UpgradeOnThePrimary() as driver:
+        driver.prepare()
+        succeed([driver.command(name) for name in driver.names])
+        driver.assert_whole(driver.new)
+        words = (driver.lab, driver.other, "--to", driver.new, "--back")
+        killed = Command(*words, variables={"PGBATONCTL_KILL_AT": "after:pause"})
+        [waiting] = killed.call([driver.first])
+        assert "half way" in killed.finish()[1]
+        assert waiting.worker()
+        waiting.process.kill()  # Its worker still waits, with the first code.
+        again = Command(*words)
+        [follower] = again.call([driver.first])
+        assert again.code != killed.code
+        succeed([again, follower])
+        driver.assert_whole(OLD)
