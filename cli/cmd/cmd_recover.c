@@ -80,8 +80,7 @@ static int make_primary(struct ctl *ctl, const char *name)
             is_asked = true;
             ctl_put_text(ctl, body, "candidate", name);
             if (era_ask(ctl, "/failover", body) != CTL_OK) {
-                (void)printf(
-                    "The cluster may have just chosen %s by itself. Waiting for that.\n", name);
+                (void)printf("Waiting to see whether %s becomes the primary all the same.\n", name);
             }
         }
         if (!await_more(&await)) {

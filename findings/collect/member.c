@@ -328,9 +328,9 @@ void collect_member(
     const bool runs = member->member.witness || status->state == HA_STATE_RUNNING;
 
     /* systemd starts such a daemon again and again, so its status stays fresh. A node that only has
-     * an unused initdb is cloned as soon as a primary serves. */
-    if (has_other_system(ha, status) && ha->cluster.phase == CLUSTER_SERVING &&
-        (status->state == HA_STATE_STOPPED || runs)) {
+     * an unused initdb is cloned as soon as a primary serves without a pause. */
+    if (has_other_system(ha, status) && !ha->dynamic.pause &&
+        ha->cluster.phase == CLUSTER_SERVING && (status->state == HA_STATE_STOPPED || runs)) {
         findings_add(found, FINDING_DATA_OF_OTHER_CLUSTER);
         return;
     }

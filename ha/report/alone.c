@@ -82,7 +82,7 @@ static void add_emptied_primary(const struct ha *ha, struct text *out)
             out,
             ". The last primary \"%s\" runs without its Raft store, and is not compared. If it "
             "still has its data, first read \"The last primary has lost its Raft store\" in "
-            "troubleshooting.md",
+            "recover.md",
             ha_name(ha, primary));
     }
 }
