@@ -81,9 +81,9 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def new_machines(folder, names=NAMES):
-    """The network has room for one more, n4."""
-    cluster = Cluster(net.Net([*NAMES, "n4"]), folder)
+def new_machines(folder, names=NAMES, room=(*NAMES, "n4")):
+    """The network has an address for each name of `room`."""
+    cluster = Cluster(net.Net(room), folder)
     try:
         for name in names:
             cluster.add(name)
