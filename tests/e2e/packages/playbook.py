@@ -17,12 +17,17 @@ import pytest
 import yaml
 
 import manual
+import one_server
+import sources
+from empty_machine import wait_until_whole
 from install import NAMES, PACKAGES, ROOT, SETTINGS, debian, find_package, install, new_machines
+from one_server import succeed
 from release import NEWEST
 
 FOLDER = ROOT / "deploy/ansible"
 VIP = "10.77.0.50"
 DATA = "/var/lib/postgresql/15/ha"
+HSTORE = "/usr/share/postgresql/15/extension/hstore.control"
 PASSWORD = "it's: #1 \"so\" \\ good"
 
 # In the place of ssh, whose last two arguments are the host and the command.
@@ -367,3 +372,110 @@ def test_a_cluster_from_setup_keeps_its_passwords_and_all_else_that_it_has(tmp_p
         assert after["raft"]["password"] == before["raft"]["password"]
         assert after["postgresql"]["authentication"] == before["postgresql"]["authentication"]
         assert "change or drop raft.password." in playbook.refusal(pgbaton_raft_password="x" * 16)
+
+
+def assert_no_secret_is_left(said, machines):
+    for machine in machines:
+        secrets = re.findall(r"(?:password|secret): '?([^\s']+)", machine.run("cat", SETTINGS))
+        logs = said + machine.run("journalctl")
+        assert secrets and not [secret for secret in secrets if secret in logs]
+        assert not re.search("[0-9a-f]{16} [0-9a-f]{16}", logs)  # The code.
+        assert not machine.has("/run/pgbaton-ansible")
+
+
+def test_a_source_that_is_a_server_keeps_its_data_and_its_clients(tmp_path):
+    with other_playbook(tmp_path, NAMES) as (playbook, cluster):
+        n1, n2, n3 = hosts = [sources.Host(cluster[name], cluster.net) for name in NAMES]
+        n1.machine.run("apt-get", "update")
+        n1.machine.run("apt-get", "install", "--yes", "--no-install-recommends", "postgresql-15")
+        shop, started = sources.Shop(n1), sql(n1.machine, sources.STARTED)
+        playbook.variables.update(
+            pgbaton_from_server=True, pgbaton_tls=True, pgbaton_backup="/srv/backup",
+            pgbaton_config={"ttl": 10}, pgbaton_settings={"vip": [f"{VIP}/24"]})
+        assert "leave their three variables empty" in playbook.refusal(pgbaton_raft_password="x")
+        assert "--from-server" in playbook.run("--check") and not n1.machine.has("/etc/pgbaton")
+
+        succeed(n3, f"echo path-exclude={HSTORE} >/etc/dpkg/dpkg.cfg.d/less")
+        said = playbook.run("-vvv", status=2)
+        assert re.search(rf"fatal: \[n3\][^}}]*{HSTORE}", said)
+        assert_no_secret_is_left(said, [n1.machine, n2.machine])
+        assert "they have no primary yet" in playbook.refusal(pgbaton_from_server=False)
+        assert sql(n1.machine, sources.STARTED) == started
+
+        succeed(n3, f"cat >{HSTORE}", succeed(n1, f"cat {HSTORE}"))
+        assert_no_secret_is_left(playbook.run("-vvv", "--diff"), cluster.machines.values())
+        assert not changed(playbook.run())
+        # The server has not restarted since the role took its settings over.
+        succeed(n1, f"test {one_server.DATA}/postmaster.opts -ot {SETTINGS}")
+        with one_server.writing(n1.net, f"host={VIP} sslmode=disable") as written:
+            one_server.wait_for_an_order(n1)
+        shop.orders = set(written)
+        shop.assert_is_on(n1)
+        assert n1.machine.service("UnitFileState", "postgresql") == "enabled"
+
+        # The variable is still set, and a first machine without data must not begin again.
+        one_server.wait_for_a_backup(n1)
+        n1.machine.run("apt-get", "purge", "--yes", "pgbaton")
+        succeed(n1, "rm -r /var/lib/postgresql/15 /var/lib/fast/*")
+        assert changed(playbook.run("--limit", "n1")) == ["n1"]
+        shop.assert_is_on(wait_until_whole(hosts)[0])
+
+
+def test_a_source_may_be_another_cluster_of_the_role_or_its_backups(tmp_path):
+    with other_playbook(tmp_path, NAMES) as (playbook, cluster):
+        n1, n2, n3 = cluster.machines.values()
+        client = "hostssl all app 192.0.2.0/24 scram-sha-256"
+        playbook.inventory["pgbaton"]["children"] = groups = {
+            group: {"hosts": {name: None},
+                    "vars": {"pgbaton_group": group, "pgbaton_cluster": group}}
+            for group, name in (("a", "n1"), ("b", "n2"), ("staging", "n3"))}
+        a, b, staging = (group["vars"] for group in groups.values())
+        playbook.variables.update(pgbaton_tls_only=True, pgbaton_dcs={"ttl": 10})
+        a.update(
+            pgbaton_raft_password=os.urandom(16).hex(), pgbaton_backup="/srv/backup",
+            pgbaton_superuser_password=os.urandom(16).hex(),
+            pgbaton_replication_password=os.urandom(16).hex(),
+            pgbaton_pg_hba=["local all all peer", client, *(
+                manual.here(f"hostssl {login} 10.0.0.2/32 scram-sha-256")
+                for login in ("replication replicator", "all postgres"))])
+        playbook.run("--limit", "a")
+        assert "began without a source" in playbook.refusal(
+            "--limit", "a", pgbaton_from_server=True)
+        one_server.wait_for_a_backup(sources.Host(n1, cluster.net))
+        sql(n1, "CREATE TABLE t AS SELECT 1 AS n FROM pg_sleep(1.1)")  # Backups tell seconds.
+        moment = sql(n1, "SELECT now()")
+        sql(n1, "INSERT INTO t VALUES (2)")
+        n1.run("pgbatonctl", "pgbackrest", "check")  # This archives the newest WAL.
+
+        source = {"repository": "/srv/backup", "stanza": "a", "to": moment}
+        assert "purpose" in playbook.refusal("--limit", "staging", pgbaton_from_backup=source)
+        staging["pgbaton_from_backup"] = source | {"purpose": "copy"}
+        assert_no_secret_is_left(playbook.run("--limit", "staging", "-vvv"), [n3])
+        assert sql(n3, "TABLE t") == "1" and "auto_backup" not in config(n3)
+        del staging["pgbaton_from_backup"]
+        assert not changed(playbook.run("--limit", "staging"))
+        assert client in playbook.refusal(
+            "--limit", "staging", pgbaton_pg_hba=["local all all peer"])
+        n3.run("pgbatonctl", "setup", "--undo", "--force")
+
+        b.update(pgbaton_standby_of="n1", pgbaton_backup="/srv/backup", pgbaton_tune=True)
+        assert_no_secret_is_left(playbook.run("--limit", "b", "-vvv"), [n1, n2])
+        assert sql(n2, "SELECT sum(n), pg_is_in_recovery() FROM t") == "3|t"
+        assert sql(n1, "SELECT slot_name FROM pg_replication_slots WHERE active") == "cluster_b"
+        assert not changed(playbook.run("--limit", "b"))
+
+        # The inventory of the lost cluster gets another machine, and later a second one.
+        cluster.machines.pop("n1").stop()
+        del groups["staging"]
+        groups["a"]["hosts"] = {"n3": None}
+        a.update({key: "" for key in a if key.endswith("_password")},
+                 pgbaton_from_backup={"repository": "/srv/backup", "purpose": "lost"})
+        assert "add -e pgbaton_is_lost=true" in playbook.refusal("--limit", "a")
+        playbook.run("--limit", "a", "-e", "pgbaton_is_lost=true")
+        assert client in settings(n3)["postgresql"]["pg_hba"]
+        n3.run("pgbatonctl", "pgbackrest", "check")
+        n4 = cluster.add("n4")
+        playbook.add("n4")
+        groups["a"]["hosts"]["n4"] = None
+        playbook.run("--limit", "a")
+        assert sql(n4, "SELECT sum(n) FROM t") == "3"

@@ -15,4 +15,7 @@ pgbaton_tls: false
 pgbaton_tls_only: false
 pgbaton_backup: ""
 pgbaton_tune: false
+pgbaton_from_server: false
+pgbaton_from_backup: {}
+pgbaton_standby_of: ""
 pgbaton_wait_seconds: 600

@@ -53,6 +53,12 @@
         if [ -e {{ pgbaton_its_data | quote }}/PG_VERSION ]; then
             echo database
         fi
+        if [ -e /etc/pgbaton/from-server.json ]; then
+            echo server
+        fi
+        if [ -e /var/lib/pgbaton/setup.json ]; then
+            echo recovery
+        fi
       delegate_to: "{{ item }}"
       loop: "{{ pgbaton_up }}"
       run_once: true # noqa run-once[task]
@@ -82,6 +88,8 @@
           {{ pgbaton_found | selectattr('stdout_lines', 'contains', 'store') | map(attribute='item') | list +
              pgbaton_found | selectattr('stdout_lines', 'superset', ['no_bootstrap', 'database']) | map(attribute='item') | list }}
         pgbaton_configured: "{{ pgbaton_found | selectattr('stdout_lines', 'contains', 'settings') | map(attribute='item') | list }}"
+        pgbaton_with_server: "{{ pgbaton_found | selectattr('stdout_lines', 'contains', 'server') | map(attribute='item') | list }}"
+        pgbaton_recovering: "{{ pgbaton_found | selectattr('stdout_lines', 'contains', 'recovery') | map(attribute='item') | list }}"
         pgbaton_with_data: "{{ pgbaton_found | selectattr('stdout_lines', 'contains', 'database') | map(attribute='item') | list }}"
 
     # A first machine that has a database begins the cluster with it, and runs no initdb.

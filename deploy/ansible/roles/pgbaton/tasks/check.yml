@@ -1,4 +1,12 @@
-# Everything here runs before any machine is changed.
+# Everything here runs before the role changes any settings.
+- name: Leave an unfinished setup alone
+  ansible.builtin.fail:
+    msg: >-
+      `pgbatonctl setup` has begun to bring data to these hosts, and they have no primary yet. Nothing was changed. Set the variable
+      for that source to go on, or run `pgbatonctl setup --undo` on each host.
+  when: not pgbaton_primary and (pgbaton_recovering | length > 0 or pgbaton_untouched | length > 0 and pgbaton_untouched == pgbaton_all_had)
+  run_once: true # noqa run-once[task]
+
 - name: Check the passwords
   ansible.builtin.assert:
     that:
@@ -13,8 +21,12 @@
   vars:
     pgbaton_differing: >-
       {{ lookup('template', 'lacking.j2', template_vars={'these': pgbaton_own_had, 'those': pgbaton_wanted}).split()
-         | reject('match', 'bootstrap[.]|raft[.]partner_addrs$') | list }}
-    pgbaton_lost: "{{ pgbaton_differing | intersect(pgbaton_passwords.values() | list) if pgbaton_had_head == pgbaton_taken_over else pgbaton_differing }}"
+         | reject('match', 'bootstrap[.]|raft[.]partner_addrs$|vip_switchover$') | list }}
+    # The role's own `setup` knew only a part of the variables.
+    pgbaton_lost: >-
+      {{ pgbaton_differing | intersect(pgbaton_passwords.values() | list) if pgbaton_had_head.startswith(pgbaton_taken_over) else
+         pgbaton_differing | reject('match', 'vip$|tls[.](names|plain_http)$|postgresql[.]parameters[.]|.*[.](listen|connect_address)$') | list
+         if pgbaton_has_source else pgbaton_differing }}
   ansible.builtin.fail:
     msg: >-
       pgbatonctl has made the settings of {{ inventory_hostname }}, and the role would change or drop
@@ -25,13 +37,17 @@
 - name: Keep the lines of pg_hba that are in the configuration of the cluster
   vars:
     pgbaton_lost: >-
-      {{ pgbaton_cluster_had.postgresql.pg_hba | default([]) | difference(pgbaton_wanted.postgresql.pg_hba)
+      {{ (pgbaton_source_hba | map('split') | map('join', ' ') | list if pgbaton_heritage else pgbaton_cluster_had.postgresql.pg_hba | default([]))
+         | difference(pgbaton_wanted.postgresql.pg_hba + pgbaton_wanted.postgresql.pg_hba | map('split') | map('join', ' ') | list)
          | reject('match', 'host(ssl)? replication replicator samenet ') | list }}
   ansible.builtin.fail:
     msg: >-
       The role gives {{ inventory_hostname }} a pg_hba of its own, which wins over that of the cluster and lacks these lines:
-      {{ pgbaton_lost | join('; ') }}. Nothing was changed. Add them to pgbaton_pg_hba.
-  when: pgbaton_own_had.postgresql is defined and pgbaton_own_had.postgresql.pg_hba is undefined and pgbaton_lost | length > 0
+      {{ pgbaton_lost | map('regex_replace', '(ldapbindpasswd|radiussecrets)=.*', '\1=...') | join('; ') }}.
+      {{ 'The cluster runs with the lines of its source.' if pgbaton_heritage else 'Nothing was changed.' }} Add them to pgbaton_pg_hba.
+  when:
+    - pgbaton_wanted.postgresql.pg_hba is defined
+    - pgbaton_own_had.postgresql is defined and pgbaton_own_had.postgresql.pg_hba is undefined and pgbaton_lost | length > 0
 
 - name: Refuse a new node that the primary would not let in
   vars:
@@ -51,17 +67,5 @@
   when: pgbaton_lacks_certificates and not pgbaton_has_all
   run_once: true # noqa run-once[task]
 
-- name: Look for the directory of the backups
-  ansible.builtin.stat:
-    path: "{{ pgbaton_backup }}"
-    follow: true
-  register: pgbaton_repository
-  when: pgbaton_backup | length > 0
-
-# One that the role made would be on the disk of the node, and be lost with it.
-- name: Refuse a directory for the backups that is not there
-  ansible.builtin.fail:
-    msg: >-
-      {{ inventory_hostname }} has no directory {{ pgbaton_backup }}. Nothing was changed. Mount the storage that all nodes
-      share there, or correct pgbaton_backup.
-  when: pgbaton_backup | length > 0 and not pgbaton_repository.stat.isdir | default(false)
+- name: Check the directory of the backups
+  ansible.builtin.import_tasks: repository.yml

@@ -33,10 +33,12 @@
     name: "{{ pgbaton_packages }}"
     install_recommends: false
 
+# `setup --from-server` takes only one server from this service, and may give it back.
 - name: Leave the start of PostgreSQL to pgbaton
   ansible.builtin.systemd:
     name: postgresql
     enabled: false
+  when: inventory_hostname not in pgbaton_with_server + (pgbaton_nodes[:1] if pgbaton_takes_server else [])
 
 # An upgrade replaces only the daemon, and PostgreSQL keeps running.
 - name: Install or upgrade pgbaton

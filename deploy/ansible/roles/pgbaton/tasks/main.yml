@@ -2,6 +2,7 @@
 - name: Make or change the cluster
   any_errors_fatal: true
   vars:
+    pgbaton_asked_host: "{{ (pgbaton_answering + pgbaton_stored) | first | default(inventory_hostname) }}"
     pgbaton_known: "{{ (pgbaton_list.stdout if pgbaton_list.rc | default(1) == 0 else '[]') | from_json }}"
     pgbaton_primary: "{{ pgbaton_known | selectattr('Role', 'in', ['Leader', 'Standby Leader']) | map(attribute='Member') | list }}"
     pgbaton_cluster_had: "{{ pgbaton_shown.stdout | from_yaml if pgbaton_shown.rc | default(1) == 0 else {} }}"
@@ -19,6 +20,14 @@
           - pgbaton_backup is string and pgbaton_backup is match('/|$')
           - pgbaton_config is mapping
           - pgbaton_config.postgresql.pg_hba is undefined # The files have one, which wins: pgbaton_pg_hba.
+          - pgbaton_takes_server or pgbaton_from_server | string | lower in ['false', 'no', '']
+          - pgbaton_from_backup is mapping
+          - not pgbaton_from_backup or pgbaton_from_backup.repository | default('') | length > 0
+          - not pgbaton_from_backup or pgbaton_from_backup.purpose | default('') in ['lost', 'copy']
+          - pgbaton_from_backup.keys() is subset(['repository', 'purpose', 'stanza', 'to', 'timeline', 'superuser'])
+          - pgbaton_from_backup.to | default('') is string # YAML would drop the zone of a time without quotes.
+          - not pgbaton_standby_of or pgbaton_standby_of not in pgbaton_nodes and hostvars[pgbaton_standby_of].pgbaton_address is defined
+          - '[pgbaton_takes_server, pgbaton_from_backup, pgbaton_standby_of] | select | list | length <= 1'
         fail_msg: A variable is missing or wrong. The assertion names it, and docs/automation.md explains it.
         quiet: true
 
@@ -27,6 +36,14 @@
 
     - name: Find out what the nodes have
       ansible.builtin.import_tasks: read.yml
+
+    - name: Refuse a source for a cluster that has other data
+      ansible.builtin.fail:
+        msg: >-
+          These hosts have a cluster that began without a source, and the role replaces no data. Nothing was changed. Remove
+          pgbaton_from_server, pgbaton_from_backup or pgbaton_standby_of, or take empty machines.
+      when: pgbaton_has_source and not pgbaton_heritage and (pgbaton_configured + pgbaton_stored + pgbaton_answering) | length > 0
+      run_once: true # noqa run-once[task]
 
     # All at once, because none of them serves without a majority.
     - name: Start those that are stopped
@@ -37,9 +54,15 @@
       register: pgbaton_started
       failed_when: false # Its package or its settings may be what this run mends. It is started again below.
 
+    - name: Begin with the data of the source
+      ansible.builtin.include_tasks: source.yml
+      when:
+        - pgbaton_has_source
+        - pgbaton_is_new or pgbaton_nodes[0] in pgbaton_configured and pgbaton_untouched | length == pgbaton_configured | length
+
     - name: Ask the cluster
       when: (pgbaton_answering + pgbaton_stored) | length > 0
-      delegate_to: "{{ (pgbaton_answering + pgbaton_stored) | first | default(inventory_hostname) }}"
+      delegate_to: "{{ pgbaton_asked_host }}"
       run_once: true # noqa run-once[task]
       check_mode: false
       block:
@@ -59,6 +82,10 @@
     - name: Refuse what would do harm
       ansible.builtin.import_tasks: check.yml
 
+    - name: Bring the pg_hba of a source into line with the inventory
+      ansible.builtin.include_tasks: hba.yml
+      when: pgbaton_heritage | length > 0
+
     - name: Take one node after the other, the primary last, and then new nodes
       ansible.builtin.include_tasks: turn.yml
       loop: "{{ pgbaton_order }}"
@@ -74,6 +101,12 @@
         loop_var: pgbaton_turn
       vars:
         pgbaton_tasks: start.yml
+        pgbaton_verifies: true
+
+    - name: Do the same for the pg_hba of a source
+      ansible.builtin.include_tasks: hba.yml
+      when: pgbaton_heritage | length > 0 and pgbaton_lacks_certificates
+      vars:
         pgbaton_verifies: true
 
     # Only now each daemon knows the keys of this release.

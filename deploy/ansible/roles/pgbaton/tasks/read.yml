@@ -26,3 +26,23 @@
   loop: "{{ pgbaton_passwords | dict2items }}"
   when: lookup('vars', item.key, default='') in ['', none]
   no_log: true
+
+# The first line of the settings notes this, so it does not depend on the variable for the source.
+- name: Note what the settings have from a source
+  vars:
+    pgbaton_notes: >-
+      {{ ([inventory_hostname] + pgbaton_up) | map('extract', hostvars) | selectattr('pgbaton_had_head', 'defined')
+         | map(attribute='pgbaton_had_head') | select('match', pgbaton_note) | list }}
+    pgbaton_made_by_source: "{{ pgbaton_own_had if pgbaton_own_had in pgbaton_untouched else pgbaton_untouched | first | default({}) }}"
+  ansible.builtin.set_fact:
+    pgbaton_is_new: false
+    pgbaton_heritage: >-
+      {{ pgbaton_notes[0][pgbaton_note | length:] | from_json if pgbaton_notes and pgbaton_own_had not in pgbaton_untouched else
+         {'superuser': pgbaton_made_by_source.postgresql.authentication.superuser.username,
+          'replication': pgbaton_made_by_source.postgresql.authentication.replication.username,
+          'port': pgbaton_made_by_source.postgresql.listen.split(':') | last,
+          'parameters': pgbaton_made_by_source.postgresql.parameters | default({}, true),
+          'tls': pgbaton_made_by_source.tls | default({}) | dict2items
+                 | selectattr('key', 'in', ['names'] if pgbaton_tls | bool or pgbaton_tls_only | bool else ['names', 'plain_http']) | items2dict} }}
+  when: pgbaton_notes | length > 0 or pgbaton_untouched | length > 0
+  no_log: true

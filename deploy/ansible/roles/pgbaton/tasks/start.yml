@@ -35,19 +35,5 @@
     enabled: true
     state: started
 
-- name: Wait until this node is the primary or streams
-  ansible.builtin.command: pgbatonctl list --format json
-  register: pgbaton_members
-  until: pgbaton_is_at_work or pgbaton_members.attempts | default(1) > pgbaton_wait_seconds | int // 2
-  retries: "{{ pgbaton_wait_seconds | int // 2 }}"
-  delay: 2
-  when: not ansible_check_mode
-  changed_when: false
-  failed_when: false # The next task says it in fewer words.
-
-- name: Say why it does not
-  ansible.builtin.fail:
-    msg: >-
-      {{ inventory_hostname }} does not stream after {{ pgbaton_wait_seconds }} s, so the nodes after it were left alone.
-      {{ pgbaton_own.get('Notes', []) | join('. ') or pgbaton_members.stderr or 'Its log says why: journalctl -u pgbaton' }}
-  when: not ansible_check_mode and not pgbaton_is_at_work
+- name: Wait for this node
+  ansible.builtin.import_tasks: wait.yml

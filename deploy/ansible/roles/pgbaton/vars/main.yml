@@ -1,6 +1,6 @@
 # What the tasks work out. None of this is for the inventory.
 pgbaton_nodes: "{{ groups[pgbaton_group] }}"
-pgbaton_packages: "{{ ['postgresql-' ~ pgbaton_postgresql] + (['pgbackrest'] if pgbaton_backup else []) }}"
+pgbaton_packages: "{{ ['postgresql-' ~ pgbaton_postgresql] + (['pgbackrest'] if pgbaton_backup or pgbaton_from_backup else []) }}"
 pgbaton_has_all: "{{ pgbaton_nodes | difference(ansible_play_hosts) | length == 0 }}"
 
 # The settings that the machines had before this run. read.yml gives each a pgbaton_had.
@@ -8,8 +8,28 @@ pgbaton_all_had: "{{ pgbaton_up | map('extract', hostvars) | selectattr('pgbaton
 pgbaton_own_had: "{{ pgbaton_had | default({}) }}"
 pgbaton_by_setup: "{{ pgbaton_had_head | default('') is match('# Made by pgbatonctl') }}"
 pgbaton_taken_over: "# Made by pgbatonctl, and taken over by the Ansible role."
-pgbaton_head: "{{ (pgbaton_taken_over ~ pgbaton_newline) if pgbaton_by_setup else '' }}"
+pgbaton_note: "{{ pgbaton_taken_over }} The role keeps this of the source: "
+pgbaton_head: >-
+  {{ (pgbaton_note ~ pgbaton_heritage | to_json(sort_keys=true) ~ pgbaton_newline) if pgbaton_heritage else
+     (pgbaton_taken_over ~ pgbaton_newline) if pgbaton_by_setup else '' }}
 pgbaton_newline: "\n"
+
+# The source that the inventory names.
+pgbaton_takes_server: "{{ pgbaton_from_server | string is match('/') or pgbaton_from_server | bool }}"
+pgbaton_has_source: "{{ pgbaton_takes_server or pgbaton_from_backup | length > 0 or pgbaton_standby_of | length > 0 }}"
+pgbaton_setup: "{{ lookup('template', 'setup.j2') | trim }}"
+pgbaton_node_words: >-
+  {% for node in pgbaton_nodes %}{% set site = hostvars[node].pgbaton_site | default(pgbaton_site) %}{{
+     (node ~ '=' ~ hostvars[node].pgbaton_address ~ ('' if site in ['', none] else '@' ~ site)) | quote ~ ('' if loop.last else ' ') }}{% endfor %}
+
+# The source that the cluster had. read.yml sets pgbaton_heritage, at first from the files that are still those of `setup`.
+pgbaton_untouched: >-
+  {{ pgbaton_all_had | selectattr('bootstrap.method', 'defined')
+     | selectattr('bootstrap.method', 'in', ['pgbaton_server', 'data_of_first_node']) | list }}
+pgbaton_heritage: {}
+pgbaton_own_roles: '\S+\s+\S+\s+({{ pgbaton_heritage.superuser | regex_escape }}|{{ pgbaton_heritage.replication | regex_escape }})\s'
+pgbaton_source_hba: "{{ lookup('template', 'source_hba.j2', convert_data=false) | from_json }}"
+pgbaton_sets_hba: "{{ pgbaton_pg_hba != (lookup('file', role_path ~ '/defaults/main.yml') | from_yaml).pgbaton_pg_hba }}"
 
 # An authority that the nodes have is never replaced or taken away, because the others would refuse the node.
 pgbaton_authority: >-
@@ -28,9 +48,9 @@ pgbaton_tls_settings: >-
   {{ {} | combine(
        {'tls': {'authority_secret': pgbaton_authority}} if pgbaton_authority and not pgbaton_has_own_authority else {},
        {'tls': {'verify': false}} if not pgbaton_verifies else {},
-       {'tls': {'plain_http': 'health'},
-        'postgresql': {'pg_hba': pgbaton_plain.postgresql.pg_hba | map('regex_replace', '^host(?=\s)', 'hostssl') | list}}
-       if pgbaton_tls_only | bool and pgbaton_verifies else {},
+       {'tls': {'plain_http': 'health'}} if pgbaton_tls_only | bool and pgbaton_verifies else {},
+       {'postgresql': {'pg_hba': pgbaton_plain.postgresql.pg_hba | map('regex_replace', '^host(?=\s)', 'hostssl') | list}}
+       if pgbaton_tls_only | bool and pgbaton_verifies and (not pgbaton_heritage or pgbaton_sets_hba) else {},
        recursive=true) }}
 
 # A new cluster begins with what configure.yml sets later, so that it needs no restart. Each node takes
@@ -47,13 +67,19 @@ pgbaton_shared_names: [wal_level, max_connections, max_locks_per_transaction, ma
 pgbaton_shared: >-
   {{ pgbaton_settings.postgresql.parameters | default({}, true) | dict2items | selectattr('key', 'in', pgbaton_shared_names) | items2dict }}
 
-pgbaton_plain: "{{ lookup('template', 'pgbaton.yaml.j2') | from_yaml }}"
+pgbaton_template: "{{ lookup('template', 'pgbaton.yaml.j2') | from_yaml }}"
+pgbaton_plain: "{{ lookup('template', 'source_settings.j2', convert_data=false) | from_json if pgbaton_heritage else pgbaton_template }}"
+# `setup --vip` writes this key, which the inventories of earlier releases do not know.
+pgbaton_vip_settings: >-
+  {{ pgbaton_own_had | default(pgbaton_all_had | first | default({}), true) | dict2items | selectattr('key', 'eq', 'vip_switchover') | items2dict
+     if 'vip' in pgbaton_settings and (pgbaton_by_setup or pgbaton_heritage) else {} }}
 pgbaton_merged: >-
   {{ pgbaton_plain | combine({} if pgbaton_site in ['', none] else {'site': pgbaton_site | string},
-       pgbaton_tls_settings, pgbaton_settings, {'bootstrap': {'dcs': pgbaton_first_config}}, recursive=true) }}
+       pgbaton_vip_settings, pgbaton_tls_settings, pgbaton_settings, {'bootstrap': {'dcs': pgbaton_first_config}}, recursive=true) }}
 # With the section bootstrap, two empty machines of three could begin a second cluster.
 pgbaton_wanted: >-
-  {{ pgbaton_merged | dict2items | rejectattr('key', 'in', ['bootstrap'] if 'partner_addrs' in pgbaton_merged.raft else []) | items2dict }}
+  {{ pgbaton_merged | dict2items
+     | rejectattr('key', 'in', ['bootstrap'] if pgbaton_heritage or 'partner_addrs' in pgbaton_merged.raft else []) | items2dict }}
 pgbaton_is_first: false
 
 pgbaton_passwords:

@@ -1,0 +1,10 @@
+# A cluster with a source has its pg_hba in its configuration.
+- name: Let new nodes in, and ask clients for TLS if the inventory says so
+  ansible.builtin.command:
+    cmd: pgbatonctl edit-config --apply - --force
+    stdin: "{{ {'postgresql': {'pg_hba': pgbaton_source_hba}} | to_json }}"
+  delegate_to: "{{ pgbaton_asked_host }}"
+  when: pgbaton_cluster_had.postgresql.pg_hba | default(pgbaton_source_hba) != pgbaton_source_hba
+  run_once: true # noqa run-once[task]
+  changed_when: true
+  no_log: true # A line for LDAP or RADIUS has a secret.
