@@ -12,6 +12,7 @@
 #include "cli/prompt_sys.h"
 #include "cli/rolling.h"
 #include "cli/schedule.h"
+#include "cli/told.h"
 
 #define QUESTION_SIZE 2048
 #define LOOK_MS       1000
@@ -51,6 +52,21 @@ static void narrow(const struct restart *restart, struct selection *selection)
         (void)printf("No member has a pending restart\n");
     } else if (restart->any) {
         keep_any(selection);
+    }
+}
+
+static void warn_of_operation(const struct node *cluster, const struct selection *selection)
+{
+    struct finding operation;
+
+    for (uint32_t i = 0; i < selection->count; i++) {
+        if (member_is_leader(selection->members[i]) && told_operation(cluster, &operation)) {
+            (void)printf(
+                "Warning: %s. A restart can open %s for writes, which may be lost when the %s goes "
+                "on or back. Instead, %s.\n",
+                operation.text, member_field(selection->members[i], "name"), operation.subject,
+                operation.remedy);
+        }
     }
 }
 
@@ -140,6 +156,7 @@ static int prepare(struct restart *restart, const struct node *cluster, struct s
     if (selection->count == 0) {
         return CTL_OK;
     }
+    warn_of_operation(cluster, selection);
     status = confirm(restart, selection);
     status = status != CTL_OK ? status : ask_version(restart);
     if (status == CTL_OK && restart->scheduled_at[0] != '\0' &&

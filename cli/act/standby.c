@@ -222,9 +222,17 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
     warn_of_slots(leader, change);
     if (change->demotes) {
         tell_of_demotion(change);
+    } else if (text_equal(member_field(leader, "state"), "streaming")) {
+        (void)printf(
+            "Warning: %s still streams from the other cluster. Unless you have demoted that one, "
+            "both clusters will have a primary; run `demote-cluster` there first.\n",
+            member_field(leader, "name"));
     }
     (void)snprintf(
-        question, sizeof question, "Are you sure you want to %s cluster %s?",
+        question, sizeof question, "%sAre you sure you want to %s cluster %s?",
+        change->host == NULL ? ""
+                             : "If the other cluster has a primary already, this one gives up the "
+                               "commits that the other lacks.\n",
         change->demotes ? "demote" : "promote", member_field(cluster, "scope"));
     if (!change->force && !prompt_confirm(question)) {
         return CTL_FAILED;

@@ -323,6 +323,11 @@ static int stay(const struct request *request, struct restore *restore)
 
 /* --- A second run --- */
 
+static const char undo_of_served[] = "first finishes the restore, because its data have served: "
+                                     "the pause ends, and the replicas are cloned. "
+                                     "Only then does the undo begin, which clones them again. Each "
+                                     "commit to the restored data will be gone";
+
 static int tell_undo(const struct restore *restore)
 {
     if (text_equal(restore->what, RESTORE_UNDO)) {
@@ -332,7 +337,7 @@ static int tell_undo(const struct restore *restore)
             "A restore has not ended, and --undo %s\n"
             "To finish it instead, run on this node: sudo " CTL_NAME " restore --to '%s'\n",
             change_has_served(restore)
-                ? "goes back to the data of before. Each commit to the restored data will be gone"
+                ? undo_of_served
                 : "calls it off. The cluster then goes on with the data that it had",
             restore->what);
     }
@@ -359,9 +364,10 @@ static int look_for_earlier_run(const struct request *request, struct restore *r
         return tell_undo(restore);
     }
     if (request->undo && change_has_served(restore)) {
-        (void)printf("The restored data have served, so that run ends before it is undone\n");
-        return (request->force || prompt_confirm("Go on?")) && change_go_on(restore) == CTL_OK &&
-                       find_cluster(restore, NULL) == CTL_OK
+        (void)printf("A restore has not ended, and --undo %s\n", undo_of_served);
+        return (request->force ||
+                prompt_confirm("The undo has its own question. Finish the restore first?")) &&
+                       change_go_on(restore) == CTL_OK && find_cluster(restore, NULL) == CTL_OK
                    ? BEGIN_ANEW
                    : CTL_FAILED;
     }

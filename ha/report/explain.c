@@ -111,12 +111,18 @@ void explain_change(const struct ha *ha, bool has_leader, struct text *out)
         return;
     case CLUSTER_GRANTED:
         text_addf(out, "\"%s\" is taking over", ha_name(ha, cluster->last.node));
-        if (cluster->last.standby && grantee != NULL && grantee->why_failed[0] != '\0') {
+        /* A status tells of diverged WAL only in words. A rewind that fails replaces them. */
+        if (cluster->last.standby && grantee != NULL &&
+            text_starts_with(grantee->why_failed, "its WAL ends at ")) {
+            text_addf(out, ", and is rewound or cloned first: %s", grantee->why_failed);
+        } else if (cluster->last.standby && grantee != NULL && grantee->why_failed[0] != '\0') {
             text_addf(
                 out, ", but cannot follow the other cluster: %s; correct this%s",
                 grantee->why_failed,
-                grantee->data == PG_DATA_VALID ? ", or run `" CTL_NAME " promote-cluster` here"
-                                               : "");
+                grantee->data == PG_DATA_VALID
+                    ? ", or run `" CTL_NAME
+                      " promote-cluster` here, but only if that cluster has no primary"
+                    : "");
         } else if (!cluster->last.standby && cluster->served.epoch != 0 && taken_ms >= STEP_MS) {
             text_addf(
                 out,

@@ -40,4 +40,10 @@ def test_a_late_yes_leaves_another_restore_alone():
         assert "--undo calls it off" in said
         assert f"restore --to '{words[1]}'" in said
         assert "another restore has begun" in late.communicate("y\n", timeout=PATIENCE)[1]
+        lab.wait_for(lambda: "`--undo` finishes it" in lab.ctl("list", check=False).stdout, "list")
+        asked = lab.net.popen("n1", [*lab._ctl_command("n1")[1], "restart", "--role", "any"],
+                              text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        assert "can open n1 for writes" in asked.communicate("now\nn\n", timeout=PATIENCE)[0]
+        restore(lab, "n1", *words, "--force", status=1, env=["PGBATONCTL_KILL_AT=after:start"])
+        assert "--undo first finishes the restore" in restore(lab, "n1", "--undo", "--check")
         restore(lab, "n1", *words, "--force")

@@ -1041,6 +1041,25 @@ def test_a_site_without_its_first_copy_is_not_promoted(cluster):
     refused(cluster.ctl("promote-cluster", "--force"), "no data yet that could be promoted")
 
 
+@pytest.mark.parametrize("state", ["streaming", "running"])
+def test_a_promotion_warns_while_the_other_site_sends(cluster, state):
+    cluster.view["members"][0].update(role="standby_leader", state=state)
+    said = cluster.ctl("promote-cluster", answers="n\n").stdout
+    assert ("both clusters will have a primary" in said) == (state == "streaming")
+
+
+def test_a_demotion_says_what_it_gives_up(cluster):
+    done = cluster.ctl("demote-cluster", "--host", "127.0.0.1", "--port", "1", answers="n\n")
+    assert "gives up the commits" in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("name", ["n1", "n2"])
+def test_a_restart_of_the_primary_warns_in_an_operation(cluster, name):
+    cluster.view["outlook"] = [{"code": "operation_unfinished", "subject": "upgrade"}]
+    said = cluster.ctl("restart", "demo", name, answers="now\nn\n").stdout
+    assert ("may be lost when the upgrade goes on" in said) == (name == "n1")
+
+
 def test_flush_forgets_schedules(cluster):
     assert "No scheduled switchover" in well(cluster.ctl("flush", "demo", "switchover"))
     assert "No scheduled restart for member n1" in well(
