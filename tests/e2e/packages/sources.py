@@ -237,7 +237,7 @@ def test_the_backups_give_the_lost_cluster_back_at_other_addresses(hosts, shop):
                           line_of("from-backup", part)) for part in ("--lost", " join "))
     for host, name in zip(new, install.NAMES, strict=True):
         host.name = name
-    make_cluster(new, setup, join, "y\n")
+    make_cluster(new, f"{setup} --stanza ha", join, "y\n")  # The second site has a newer one.
     primary = wait_until_whole(new)[0]
     assert orders(primary) == shop.orders
     shop.assert_is_recovered_on(primary)
