@@ -103,6 +103,11 @@ static int check_machine(void *argument)
     struct setup *job = argument;
     struct err err;
 
+    if (job->choice.earlier == NULL && job->choice.backup != NULL &&
+        !from_backup_keeps_stanza(job) &&
+        welcome_check_first(job->choice.backup, job->root, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
     if (job->choice.earlier == NULL &&
         (job->choice.from_server || job->choice.standby_of != NULL)) {
         return job->choice.from_server ? server_check(job) : standby_check(job);

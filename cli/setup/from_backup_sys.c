@@ -21,6 +21,7 @@
 #include "cli/prompt_sys.h"
 #include "cli/setup/heritage_needs_sys.h"
 #include "cli/setup/heritage_sys.h"
+#include "cli/setup/server.h"
 #include "cli/setup/setup.h"
 #include "conf/backup.h"
 
@@ -55,26 +56,102 @@ static int as_postgres(struct setup *job, int (*work)(void *job))
 
 /* --- Before anything changes --- */
 
-static int name_stanzas(const struct repository *repository, struct text line)
+static int name_stanzas(const struct repository *repository, char *names)
 {
-    char *names = NULL;
-    struct err err;
-
-    backup_add_command(&line, &repository->backup, NULL);
-    text_add(&line, " --log-level-console=off repo-ls backup");
-    if (repository_run(repository, line.data, &names, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
     for (char *at = strchr(names, '\n'); at != NULL; at = strchr(at, '\n')) {
         *at = at[1] == '\0' ? '\0' : ' ';
     }
-    (void)ctl_error(
+    return ctl_error(
         "the repository has no stanza \"%s\"%s%s", repository->backup.stanza,
         names[0] == '\0' ? ", and no other one. Check its path, and that it is mounted"
                          : ". Give one of these as --stanza: ",
         names);
+}
+
+static enum status find_last_wal(
+    const struct repository *repository, const struct backups *backups, uint64_t *last_ms,
+    struct err *err)
+{
+    static struct backups_archive archive;
+    const enum status status = repository_read_archive(repository, backups, &archive, err);
+
+    for (uint32_t i = 0; status == STATUS_OK && i < archive.run_count; i++) {
+        *last_ms = u64_max(*last_ms, archive.runs[i].arrived_wall_ms);
+    }
+    return status;
+}
+
+/* True if the stanza `name` has the database of `ours` after an upgrade, or with later WAL. The
+ * arrival counts too, because two sites that have lost each other number their timelines apart. */
+static bool is_newer(
+    const struct repository *repository, const struct backups *ours, const char *name)
+{
+    struct repository other = *repository;
+    struct backups theirs;
+    uint64_t our_ms = 0;
+    uint64_t their_ms = 0;
+    bool newer = false;
+    struct err err;
+    enum status status;
+
+    other.backup.stanza = name;
+    status = repository_read(&other, &theirs, &err);
+    if (status == STATUS_OK) {
+        const bool is_same = theirs.system_id == ours->system_id;
+        const int order = is_same ? strcmp(theirs.archive_max, ours->archive_max) : 0;
+
+        if (order < 0 && (find_last_wal(repository, ours, &our_ms, &err) != STATUS_OK ||
+                          find_last_wal(&other, &theirs, &their_ms, &err) != STATUS_OK)) {
+            status = err.status;
+        }
+        newer = order > 0 || their_ms > our_ms;
+        for (size_t i = 0; i < BACKUPS_HISTORY_MAX && !is_same; i++) {
+            newer = newer || theirs.former_ids[i] == ours->system_id;
+        }
+        backups_free(&theirs);
+    }
+    if (status != STATUS_OK) {
+        (void)printf("Warning: cannot tell whether the stanza %s is newer: %s\n", name, err.text);
+    }
+    return newer;
+}
+
+/* A promoted standby cluster looks like a copy for staging, so only the user can choose. */
+static int check_stanza(const struct setup *job, const struct backups *ours)
+{
+    const struct repository repository = {.backup = job->recovery.backup};
+    const char *own = repository.backup.stanza;
+    struct text text = job->ctl->text;
+    char *names = NULL;
+    struct err err;
+    int status;
+
+    if (ours->has_stanza && (job->choice.stanza != NULL || job->source.is_recalled)) {
+        return CTL_OK;
+    }
+    backup_add_command(&text, &repository.backup, NULL);
+    text_add(&text, " --log-level-console=off repo-ls backup");
+    if (repository_run(&repository, text.data, &names, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    status = ours->has_stanza ? CTL_OK : name_stanzas(&repository, names);
+    text_init(&text, text.data, text.size);
+    for (char *rest = names; status == CTL_OK && rest != NULL && *rest != '\0';) {
+        const char *name = strsep(&rest, "\n");
+
+        if (!text_equal(name, own) && backup_why_no_stanza(name) == NULL &&
+            is_newer(&repository, ours, name)) {
+            text_addf(&text, " %s", name);
+        }
+    }
     free(names);
-    return CTL_FAILED;
+    return text.length == 0
+               ? status
+               : ctl_error(
+                     "these stanzas have the same database as %s, with newer WAL:%s. Each may be a "
+                     "promoted standby cluster, or only a copy. Name the one that was in "
+                     "production last with --stanza, even if that is %s",
+                     own, text.data, own);
 }
 
 static int plan_recovery(void *argument)
@@ -84,6 +161,7 @@ static int plan_recovery(void *argument)
     const struct repository repository = {.backup = recovery->backup};
     struct backups backups;
     struct err err;
+    int status;
 
     if (repository_check_program(&repository, 0, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -94,11 +172,11 @@ static int plan_recovery(void *argument)
             "repo1-cipher-type and repo1-cipher-pass",
             err.text);
     }
-    if (!backups.has_stanza) {
-        backups_free(&backups);
-        return name_stanzas(&repository, job->ctl->text);
-    }
+    status = check_stanza(job, &backups);
     backups_free(&backups);
+    if (status != CTL_OK) {
+        return status;
+    }
     return recovery_plan(recovery, &err) == STATUS_OK &&
                    repository_check_program(&repository, recovery->plan.major, &err) == STATUS_OK
                ? CTL_OK
@@ -182,7 +260,8 @@ static int check_places(void *argument)
         if (!file_is_writable(place) || !place_is_empty(place)) {
             return ctl_error(
                 "the backup has a tablespace in \"%s\". On each node, make that an empty directory "
-                "of the user postgres",
+                "of the user postgres. Move any files there aside, and do not delete them: they "
+                "may belong to data that `setup --undo` has kept",
                 place);
         }
         free_mb += links_share_volume(place, above) ? 0 : links_free_bytes(place) / MB;
@@ -208,7 +287,6 @@ static enum status check_last_wal(
     const struct setup *job, const struct repository *repository, struct err *err)
 {
     const bool doubts_time = job->recovery.target.kind == RECOVERY_TIME && !job->choice.force;
-    static struct backups_archive archive;
     struct backups backups;
     uint64_t last_ms = 0;
     char time[WHEN_SIZE];
@@ -220,11 +298,8 @@ static enum status check_last_wal(
     if (repository_read(repository, &backups, err) != STATUS_OK) {
         return err->status;
     }
-    status = repository_read_archive(repository, &backups, &archive, err);
+    status = find_last_wal(repository, &backups, &last_ms, err);
     backups_free(&backups);
-    for (uint32_t i = 0; i < archive.run_count; i++) {
-        last_ms = u64_max(last_ms, archive.runs[i].arrived_wall_ms);
-    }
     when_print(last_ms - last_ms % 1000, ' ', time);
     if (status == STATUS_OK && doubts_time && job->recovery.target.wall_ms > last_ms + SKEW_MS) {
         return ERR(
@@ -327,6 +402,11 @@ static enum status run_sql(
  * old cluster. */
 static enum status change_catalog(const struct setup *job, struct err *err)
 {
+    static const char lock_old_roles[] =
+        "UPDATE pg_authid SET rolpassword = NULL WHERE rolpassword IS NOT NULL"
+        " AND rolname IN ('" SERVER_SUPERUSER "', '" SERVER_REPLICATOR "')"
+        " AND rolname <> SESSION_USER AND shobj_description(oid, 'pg_authid') = " SERVER_ROLE_MARK
+        " RETURNING format('The role %s of the old cluster has no password any more.', rolname)";
     struct text sql = job->ctl->text;
 
     text_add(
@@ -343,7 +423,9 @@ static enum status change_catalog(const struct setup *job, struct err *err)
             " format('The subscription %s is off. To turn it on, make a slot for it, and run ALTER "
             "SUBSCRIPTION with SET (slot_name = ...), and then with ENABLE.', to_json(subname))");
     }
-    return run_sql(&job->recovery, "postgres", sql.data, err);
+    return run_sql(&job->recovery, "postgres", sql.data, err) == STATUS_OK
+               ? run_sql(&job->recovery, "postgres", lock_old_roles, err)
+               : err->status;
 }
 
 /* By this comment nothing expires for a week, and a later restore finds the old cluster's times. */

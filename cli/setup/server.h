@@ -11,6 +11,8 @@
 /* The cluster has its own roles, so that no role of the user needs another password. */
 #define SERVER_SUPERUSER  PRODUCT_NAME
 #define SERVER_REPLICATOR PRODUCT_NAME "_replicator"
+/* By this comment --from-backup knows both roles. Backups hold the text, so it must not change. */
+#define SERVER_ROLE_MARK "$m$Made by setup --from-server$m$"
 
 #define SERVER_DEBIAN  "/etc/postgresql/"
 #define SERVER_NEEDS   "bootstrap.pgbaton_server.needs"

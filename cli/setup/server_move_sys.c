@@ -63,6 +63,8 @@ static int make_roles(void *job)
         ctl,
         DROP_ROLES "CREATE ROLE " SERVER_SUPERUSER " LOGIN SUPERUSER PASSWORD $p$%s$p$;"
                    "CREATE ROLE " SERVER_REPLICATOR " LOGIN REPLICATION PASSWORD $p$%s$p$;"
+                   "COMMENT ON ROLE " SERVER_SUPERUSER " IS " SERVER_ROLE_MARK ";"
+                   "COMMENT ON ROLE " SERVER_REPLICATOR " IS " SERVER_ROLE_MARK ";"
                    "CHECKPOINT; SELECT '{}'",
         settle_password(ctl, "postgresql.authentication.superuser.password"),
         settle_password(ctl, "postgresql.authentication.replication.password"));

@@ -79,8 +79,26 @@ static void find_paths(struct ctl *ctl, const struct node *root, struct undo *un
     add_path(undo, settle_path(ctl));
 }
 
-static bool is_confirmed(const struct undo *undo, bool force)
+/* A tablespace is often a volume, and a server of another version may share it. So it stays. */
+static enum status name_tablespace(const char *path, const char *name, void *undo, struct err *err)
 {
+    char place[DIRS_PATH_SIZE];
+
+    (void)err;
+    dirs_resolve(path, place);
+    if (!dirs_lies_in(place, ((const struct undo *)undo)->data_dir)) {
+        (void)printf(
+            "The tablespace in %s stays, and is part of these data.\nBefore you begin again, move "
+            "its files aside, and point the link pg_tblspc/%s at them.\n",
+            place, name);
+    }
+    return STATUS_OK;
+}
+
+static bool is_confirmed(struct undo *undo, bool force)
+{
+    struct err err;
+
     (void)printf(
         "This stops " PRODUCT_NAME
         "%s on this machine, and moves these aside, to names that end in %s:\n\n",
@@ -93,6 +111,10 @@ static bool is_confirmed(const struct undo *undo, bool force)
         "If the other nodes go on, take this one out of their cluster first: member remove.\n");
     if (undo->data_dir == NULL) {
         (void)printf("No data directory of PostgreSQL is touched.\n");
+    } else if (
+        dirs_each(DIRS_PATH("%s/pg_tblspc", undo->data_dir), name_tablespace, undo, &err) !=
+        STATUS_OK) {
+        (void)printf("Warning: %s. Any tablespaces stay where they are.\n", err.text);
     }
     return force || prompt_confirm("Are you sure that this machine is to begin anew?");
 }

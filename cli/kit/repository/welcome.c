@@ -106,7 +106,6 @@ enum status welcome_first(
 {
     struct repository repository = {.backup.stanza = member_field(root, "scope")};
     char retention[REPOSITORY_OPTION_SIZE] = "";
-    bool has_stanza = false;
     struct node *section;
 
     if (directory == NULL) {
@@ -124,9 +123,16 @@ enum status welcome_first(
     if (tree_full(&ctl->tree)) {
         return ERR(err, FULL, "out of memory");
     }
-    if (is_again) {
-        return STATUS_OK;
-    }
+    return is_again ? STATUS_OK : equip(ctl, &repository, root, err);
+}
+
+enum status welcome_check_first(const char *directory, const struct node *root, struct err *err)
+{
+    const struct repository repository = {
+        .backup.stanza = member_field(root, "scope"),
+        .backup.directory = welcome_directory(directory)};
+    bool has_stanza = false;
+
     if (welcome_check_names(&repository.backup, err) != STATUS_OK ||
         repository_check_options(&repository, err) != STATUS_OK ||
         check_machine(&repository, root, &has_stanza, err) != STATUS_OK) {
@@ -139,7 +145,7 @@ enum status welcome_first(
             "or another name with --cluster",
             directory, repository.backup.stanza);
     }
-    return equip(ctl, &repository, root, err);
+    return STATUS_OK;
 }
 
 enum status welcome_tell(struct ctl *ctl, struct text *out, struct err *err)

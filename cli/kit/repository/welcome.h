@@ -21,7 +21,11 @@ const char *welcome_directory(const char *typed);
 MUST_CHECK enum status welcome_keep_volume(
     const struct ctl *ctl, const struct conf_backup *backup, struct err *err);
 
-/* For `setup --backup`: adds the section to the settings `root` of the first node, and checks this
+/* For `setup --backup`: checks that the first node can begin a stanza there. Nothing changes. */
+MUST_CHECK enum status welcome_check_first(
+    const char *directory, const struct node *root, struct err *err);
+
+/* After that check: adds the section to the settings `root` of the first node, and equips this
  * machine, unless the command has run before. It does nothing if `directory` is NULL. */
 MUST_CHECK enum status welcome_first(
     struct ctl *ctl, const char *directory, bool is_again, struct node *root, struct err *err);

@@ -79,6 +79,8 @@ class World:
         sql(old, f"CREATE TABLESPACE space LOCATION '{SPACE}'",
             "CREATE TABLE t TABLESPACE space AS SELECT 1 AS n",
             "CREATE ROLE app LOGIN PASSWORD 'app'",
+            "CREATE ROLE pgbaton PASSWORD 'ours'; CREATE ROLE pgbaton_replicator PASSWORD 'theirs'",
+            "COMMENT ON ROLE pgbaton IS 'Made by setup --from-server'",
             "CREATE SUBSCRIPTION sub CONNECTION 'host=/none' PUBLICATION p WITH (connect = false)",
             "ALTER SUBSCRIPTION sub ENABLE", "ALTER SYSTEM SET temp_buffers = '9MB'",
             "ALTER SYSTEM SET archive_mode = on", f"ALTER SYSTEM SET archive_command = '{PUSH}'")
@@ -134,6 +136,7 @@ def test_bad_input_is_named_and_a_check_changes_nothing(world):
         (f"{LOST} --timeline 9", "timeline 9"),
         (f"{LOST} --data-dir /etc", "has files already"),
         (f"{LOST} --data-dir data", "begins with /"),
+        (f"{LOST} --backup /srv/bakup", 'no directory "/srv/bakup"'),
     ):
         refuse(machine, f"{line} --check", reason)
     refuse(machine, LOST.replace("--from-backup", "--backup"), "only together with --from-backup")
@@ -229,7 +232,8 @@ def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
     machine = world.renew("s1")
     before = files(world.repository.path)
     line = f"{COPY} --to {world.moment} --ttl 9"
-    refuse(machine, line.replace("--tls", ""), "so add --tls")
+    said = refuse(machine, line.replace("--tls", ""), "so add --tls")
+    assert "The role pgbaton of the old cluster has no password" in said
     refuse(machine, COPY, "is unfinished here")
     assert "Restoring the backup" not in succeed(machine, line)
     await_primary(machine)
@@ -240,8 +244,30 @@ def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
     status, said = machine.run(*COPY.split())
     assert status == 1 and "is not what this command asks for" in said, said
     sql(machine, "INSERT INTO t VALUES (9)", "SELECT pg_switch_wal()")
-    succeed(machine, "pgbatonctl setup --undo --force")
+    assert sql(machine, "SELECT rolname FROM pg_authid WHERE rolname ~ 'pgbaton'"
+                        " AND rolpassword IS NOT NULL") == "pgbaton_replicator"
+    assert f"tablespace in {SPACE} stays" in succeed(machine, "pgbatonctl setup --undo --force")
+    refuse(machine, COPY, "Move any files there aside")
     assert files(world.repository.path) == before
+
+
+def test_a_newer_stanza_of_the_same_database_makes_the_user_choose(world):
+    machine = world.renew("n1")
+    line = LOST.replace("/srv/backup", f"{HOME}/both")
+    as_postgres(machine, "sh", "-ec", "cd; cp -a /srv/backup both; cd both;"
+                                      " cp -a archive/ha archive/b; cp -a backup/ha backup/b")
+    ours, theirs = (sorted(machine.root.glob(f"{HOME[1:]}/both/archive/{name}/*/*/*-*"))
+                    for name in ("ha", "b"))
+    asks, refuses = "WAL last arrived in the stanza ha", "as ha, with newer WAL: b. "
+    refuse(machine, line, asks, "n\n")
+    away = ours[-1].rename(machine.root / "segment")
+    refuse(machine, f"{line} --force", refuses)
+    refuse(machine, f"{line} --stanza ha", asks, "n\n")
+    away.rename(ours[-1])
+    theirs[-1].unlink()
+    refuse(machine, line, asks, "n\n")
+    os.utime(theirs[-2], (time.time() + 60,) * 2)
+    refuse(machine, line, refuses, "n\n")
 
 
 @pytest.mark.long

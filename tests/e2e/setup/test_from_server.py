@@ -140,6 +140,7 @@ def test_bad_input_is_named_and_changes_nothing():
         sql(n1, "DROP ROLE pgbaton")
         assert "PostgreSQL runs" in refuse(n1, f"{SETUP} /var/lib --check")
         assert "leave out --postgresql" in refuse(n1, f"{CHECK} --postgresql 17")
+        assert 'no directory "/srv/bakup"' in refuse(n1, f"{CHECK} --backup /srv/bakup")
         assert "restarts once" in succeed(n1, CHECK)
         said = refuse(n1, f"{SETUP} {DATA}", "n\n")
         assert "restarts once" in said and "unlogged tables of shop" in said
@@ -286,3 +287,19 @@ def test_after_a_purge_the_server_starts_and_takes_writes():
         succeed(n1, " ".join((*one_server.AS_POSTGRES, "sh -e")),
                 "\n".join(("cd /var/lib/postgresql/15/ha", *way_out)))
         assert sql(n1, "CREATE TABLE t (); SHOW ssl", "postgres") == "on"
+
+
+@pytest.mark.long
+def test_a_copy_from_the_backups_has_no_password_of_the_roles_that_setup_made():
+    with shop("s1") as (n1, s1):
+        succeed(n1, f"{ALONE} --ttl 10 --backup /srv/backup")
+        one_server.wait_for_a_backup(n1)
+        n1.cut_power()
+        succeed(s1, "install -d -o postgres /var/lib/fast")
+        said = succeed(s1, manual.here("pgbatonctl setup s1=10.0.0.2 --tls --from-backup"
+                                       " /srv/backup --copy --stanza ha --cluster staging"))
+        for role in ("pgbaton", "pgbaton_replicator"):
+            assert f"The role {role} of the old cluster has no password" in said
+        one_server.wait_for_role([s1], "Leader")
+        assert sql(s1, "SELECT count(*), count(rolpassword) FROM pg_authid"
+                       " WHERE rolname ~ 'pgbaton'") == "2|0"
