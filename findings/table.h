@@ -168,7 +168,7 @@ ROW(RESTORE_UNFINISHED, RESTORE, WARNING, 0,
     "a restore runs on this node, or was cut off, and ending its pause would bring back the data "
     "of before;",
     "run the same " CTL("restore") " there again, which shows it or goes on, or call it off with "
-    CTL("restore --undo"))
+    CTL("restore --undo") "; but if that run is an undo, `--undo` finishes it")
 ROW(RESTORE_KEEPS_DATA, RESTORE, NOTE, 0,
     "a restore has kept earlier data beside its data directory, and they take room",
     "when nobody needs them, run " CTL("restore --done") " there")

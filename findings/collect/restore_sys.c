@@ -42,20 +42,6 @@ static bool has_kept_data(const char *data_dir)
     return has_some;
 }
 
-/* An undo leaves the same note as a restore. */
-static void add_unfinished(struct findings *found)
-{
-    struct finding one;
-    size_t used;
-
-    finding_make(&one, FINDING_RESTORE_UNFINISHED);
-    used = strlen(one.remedy);
-    text_copy_cut(
-        one.remedy + used, sizeof one.remedy - used,
-        "; but if that run is an undo, `--undo` finishes it");
-    findings_put(found, &one);
-}
-
 void restore_collect(const struct machine_places *places, struct findings *found)
 {
     *found = (struct findings){0};
@@ -63,7 +49,7 @@ void restore_collect(const struct machine_places *places, struct findings *found
         const struct machine_place *dir = &places->dirs[i];
 
         if (text_equal(dir->setting, "raft.data_dir") && has_note(dir->path)) {
-            add_unfinished(found);
+            findings_add(found, FINDING_RESTORE_UNFINISHED);
             return; /* It still needs the kept data, and their place comes later in the list. */
         }
         if (text_equal(dir->setting, "postgresql.data_dir") && has_kept_data(dir->path)) {

@@ -111,11 +111,7 @@ void explain_change(const struct ha *ha, bool has_leader, struct text *out)
         return;
     case CLUSTER_GRANTED:
         text_addf(out, "\"%s\" is taking over", ha_name(ha, cluster->last.node));
-        /* A status tells of diverged WAL only in words. A rewind that fails replaces them. */
-        if (cluster->last.standby && grantee != NULL &&
-            text_starts_with(grantee->why_failed, "its WAL ends at ")) {
-            text_addf(out, ", and is rewound or cloned first: %s", grantee->why_failed);
-        } else if (cluster->last.standby && grantee != NULL && grantee->why_failed[0] != '\0') {
+        if (cluster->last.standby && grantee != NULL && grantee->why_failed[0] != '\0') {
             text_addf(
                 out, ", but cannot follow the other cluster: %s; correct this%s",
                 grantee->why_failed,

@@ -149,24 +149,6 @@ static void test_a_site_that_is_lost_during_the_first_copy_is_no_reason_to_promo
                       "cluster: it failed; correct this");
 }
 
-static void test_diverged_wal_is_no_reason_to_promote(void **state)
-{
-    static struct ha_view view;
-    struct ha *ha;
-
-    (void)state;
-    make_standby_lab();
-    lab->outside.cut = true;
-    lab_run(lab, 10000);
-    ha = lab_node(lab, 1)->ha;
-    strcpy(ha->why_failed, "its WAL ends at 0/2 of timeline 1");
-    lab_run(lab, LAB_STEP_MS);
-    ha_view(ha, lab->now_ms, &view);
-    assert_string_equal(
-        view.problem, "no node is primary yet: \"n1\" is taking over, and is rewound or cloned "
-                      "first: its WAL ends at 0/2 of timeline 1");
-}
-
 /* Somebody took it for lost, and no node had data that could be promoted. */
 static void test_nodes_without_data_follow_outside_again_when_the_section_is_back(void **state)
 {
@@ -713,7 +695,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_a_cluster_is_made_from_the_primary_outside, begin_as_standby),
         cmocka_unit_test(test_a_site_that_is_lost_during_the_first_copy_is_no_reason_to_promote),
-        cmocka_unit_test(test_diverged_wal_is_no_reason_to_promote),
         cmocka_unit_test(test_a_voter_that_lost_its_store_before_it_spoke_is_let_in),
         cmocka_unit_test_setup(
             test_nodes_without_data_follow_outside_again_when_the_section_is_back,
