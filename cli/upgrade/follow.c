@@ -105,7 +105,9 @@ static enum status keep_word(void *owner, char *text, struct err *err)
         text_copy_cut(job->how, sizeof job->how, JOB_STAY); /* The try of this node is over. */
         return err->status;
     }
-    return is_order(text) ? save_for(job, "leave", err) : STATUS_OK;
+    /* After the roll call the first node goes on, so a second run here must not begin anew. */
+    return text_equal(text, JOB_STAY) ? STATUS_OK
+                                      : save_for(job, is_order(text) ? "leave" : "hear", err);
 }
 
 static bool has_come(struct job *job)
