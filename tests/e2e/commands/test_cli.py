@@ -1634,7 +1634,7 @@ def test_a_node_that_was_away_when_the_others_went_back_follows_them(cluster, tm
     serve(cluster, 150001)
     assert "n1 serves with the old version already" in well(take_back(cluster, tmp_path))
     assert not (tmp_path / "15/data").exists() and (tmp_path / "18/data").exists()
-    assert not list((tmp_path / "raft").iterdir())
+    assert [path.name for path in (tmp_path / "raft").iterdir()] == ["history.json"]
     assert yaml.safe_load(cluster.settings.read_text())["postgresql"]["data_dir"] == str(tmp_path / "15/data")
 
 
