@@ -66,7 +66,8 @@ class Shop:
         self.orders, self.config = set(), {}
 
     def assert_is_on(self, host, own_roles="pgbaton|pgbaton_replicator"):
-        ignored = re.compile(rf"^(\\(un)?restrict|(CREATE|ALTER) ROLE ({own_roles}))\b.*\n", re.M)
+        ignored = re.compile(
+            rf"^(\\(un)?restrict|(CREATE|ALTER|COMMENT ON) ROLE ({own_roles}))\b.*\n", re.M)
         assert ignored.sub("", succeed(host, DUMP)) == ignored.sub("", self.dump)
         assert self.orders <= orders(host)
         assert not one_server.differences(self.parameters, host) - OF_THE_CLUSTER
