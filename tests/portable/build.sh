@@ -8,8 +8,9 @@ cd "$(dirname "$0")/../.."
 out=$PWD/build/portable/$1
 programs='pgbaton pgbaton-guard pgbatonctl'
 
+# ccache writes relative names into the lists of headers, and make misses those with an absolute OUT.
 build() {
-    ${MAKE:-make} --no-print-directory -j"$(nproc)" MODE=release OUT="$out" "$@" all
+    ${MAKE:-make} --no-print-directory -j"$(nproc)" MODE=release OUT="${out#"$PWD/"}" "$@" all
     rm -rf "${out:?}/bin"
     mkdir "$out/bin"
 }
