@@ -7,12 +7,12 @@
 #include "cli/member.h"
 #include "cli/select.h"
 
-/* The code is 202 even if the member has refused its settings, because Patroni's is. */
 static const char *without(const char *body, const char *beginning)
 {
     return text_starts_with(body, beginning) ? &body[strlen(beginning)] : body;
 }
 
+/* The code is 202 even if the member has refused its settings, because Patroni's is. */
 static int reload_member(struct ctl *ctl, const struct node *member)
 {
     const struct ctl_request request = {
