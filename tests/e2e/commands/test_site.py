@@ -108,7 +108,7 @@ def test_one_search_from_a_folder_finds_each_common_task(site, page):
     page.open((site / "docs/reference/cli.html").as_uri())
     page.see("h1", "Commands")
     type_query(page, "xyzzy:<b9>")
-    page.evaluate("document.querySelector('form').requestSubmit()")
+    page.submit("form")
     page.see("#count", "Nothing matches “xyzzy:<b9>”")
     for query, place in SEARCHES.items():
         type_query(page, query)

@@ -115,6 +115,15 @@ class Browser:
     def click(self, selector: str) -> None:
         self.evaluate(f"document.querySelector({json.dumps(selector)}).click()")
 
+    def submit(self, selector: str) -> None:
+        """Waits for the next page, because Chromium fails a call that meets the change of pages."""
+        self.call("Page.enable")
+        self.evaluate(f"document.querySelector({json.dumps(selector)}).requestSubmit()")
+        end = time.monotonic() + SECONDS
+        while (message := self._read()).get("method") != "Page.frameNavigated":
+            assert time.monotonic() < end, f"{selector} has opened no page"
+            self._note(message.get("method", ""), message.get("params", {}))
+
     def see(self, selector: str, text: str) -> None:
         """Waits until the elements show this text."""
         end = time.monotonic() + SECONDS
