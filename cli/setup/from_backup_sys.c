@@ -1,6 +1,7 @@
 /*
  * `setup --from-backup`: the first data come from a repository of pgBackRest.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -239,6 +240,22 @@ static void find_existing(const char *dir, char found[DIRS_PATH_SIZE])
     }
 }
 
+static int refuse_second_trial(
+    const struct setup *job, const char *trial, const struct fetch_tablespaces *tablespaces)
+{
+    struct text text = job->ctl->text;
+
+    for (uint32_t i = 0; i < tablespaces->count; i++) {
+        text_add(&text, "; find -H ");
+        backup_add_quoted(&text, tablespaces->items[i].place);
+        text_add(&text, " -mindepth 1 -maxdepth 1 -name 'PG_*' -empty -delete");
+    }
+    return ctl_error(
+        "another --check uses \"%s\". If that command was killed, run as postgres: cd /; d='%s'; "
+        "%s/pg_ctl stop -D \"$d\"; rm -rf \"$d\"/pg_tblspc/*/PG_* \"$d\"%.*s",
+        trial, trial, job->recovery.programs, (int)text.length, text.data);
+}
+
 /* The repository does not tell the size of each tablespace, so all volumes count together. */
 static int check_places(void *argument)
 {
@@ -253,6 +270,9 @@ static int check_places(void *argument)
     free_mb = links_free_bytes(above) / MB;
     if (fetch_find_tablespaces(recovery, &tablespaces, &err) != STATUS_OK) {
         return ctl_fail(&err);
+    }
+    if (file_exists(DIRS_PATH("%s/" TRIAL_DIR, above))) {
+        return refuse_second_trial(argument, DIRS_PATH("%s/" TRIAL_DIR, above), &tablespaces);
     }
     for (uint32_t i = 0; i < tablespaces.count; i++) {
         const char *place = tablespaces.items[i].place;
@@ -325,7 +345,6 @@ int from_backup_check(struct setup *job)
     struct recovery *recovery = &job->recovery;
     const struct repository repository = {.backup = recovery->backup};
     char above[DIRS_PATH_SIZE];
-    const char *trial;
     struct err err;
 
     recovery->programs = job->plan.bin_dir;
@@ -351,17 +370,10 @@ int from_backup_check(struct setup *job)
         return ctl_fail(&err);
     }
     find_existing(recovery->dir, above);
-    trial = DIRS_PATH("%s/" TRIAL_DIR, above);
-    if (file_exists(trial)) {
-        return ctl_error(
-            "another --check uses \"%s\". If that command was killed, run as postgres: d='%s'; "
-            "%s/pg_ctl stop -D \"$d\"; rm -rf \"$d\"/pg_tblspc/*/PG_* \"$d\"",
-            trial, trial, recovery->programs);
-    }
     if (as_postgres(job, check_places) != CTL_OK) {
         return CTL_FAILED;
     }
-    return job->choice.checks ? try_recovery(job, trial) : CTL_OK;
+    return job->choice.checks ? try_recovery(job, DIRS_PATH("%s/" TRIAL_DIR, above)) : CTL_OK;
 }
 
 int from_backup_take_stanza(struct setup *job)
@@ -468,6 +480,36 @@ static int discard(void *argument)
                : ctl_fail(&err);
 }
 
+static enum status remove_if_unused(
+    const char *path, const char *name, void *context, struct err *err)
+{
+    (void)context;
+    return strncmp(name, "PG_", 3) != 0 || rmdir(path) == 0 || errno == ENOTEMPTY
+               ? STATUS_OK
+               : ERR(err, IO, "could not remove \"%s\": %s", path, strerror(errno));
+}
+
+/* pgBackRest makes the folder of a tablespace before any link leads there. If that empty folder
+ * stayed, the next run would refuse its place. */
+static int discard_for_good(void *argument)
+{
+    static struct fetch_tablespaces tablespaces;
+    struct err err;
+    enum status status;
+
+    if (discard(argument) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    status = fetch_find_tablespaces(&((struct setup *)argument)->recovery, &tablespaces, &err);
+    for (uint32_t i = 0; status == STATUS_OK && i < tablespaces.count; i++) {
+        status = dirs_each(tablespaces.items[i].place, remove_if_unused, NULL, &err);
+    }
+    if (status != STATUS_OK) {
+        (void)printf("Warning: a tablespace may keep an empty folder: %s\n", err.text);
+    }
+    return CTL_OK;
+}
+
 static int fetch(void *argument)
 {
     struct setup *job = argument;
@@ -520,7 +562,7 @@ static int try_recovery(struct setup *job, const char *dir)
     job->plan.data_dir = job->recovery.dir;
     job->recovery.is_trial = true;
     status = as_postgres(job, fetch);
-    if (as_postgres(job, discard) != CTL_OK || rmdir(dir) != 0) {
+    if (as_postgres(job, discard_for_good) != CTL_OK || rmdir(dir) != 0) {
         return ctl_error("could not remove \"%s\"; remove it yourself", dir);
     }
     return status;
@@ -541,5 +583,5 @@ int from_backup_fetch(void *argument)
 
 int from_backup_discard(void *argument)
 {
-    return as_postgres(argument, discard);
+    return as_postgres(argument, discard_for_good);
 }

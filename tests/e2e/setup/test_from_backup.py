@@ -172,12 +172,27 @@ def test_a_time_long_after_the_last_wal_is_refused_before_any_recovery(world):
             os.utime(path, (seconds, seconds))
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP, signal.SIGTERM, signal.SIGKILL])
-def test_an_interrupted_check_leaves_nothing_or_the_next_run_names_it(world, number):
+def hang_before_the_link(machine):
+    """Returns a PATH whose pgBackRest gets only as far as the first step of a real restore."""
+    program = machine.root / "hanging/pgbackrest"
+    program.parent.mkdir()
+    program.write_text(f"""#!/bin/sh
+        case "$*" in *--set=*" restore") mkdir {SPACE}/PG_15_1; exec sleep {PATIENCE};; esac
+        exec {shutil.which("pgbackrest")} "$@"\n""")
+    program.chmod(0o755)
+    return f"PATH={program.parent}:{succeed(machine, 'printenv PATH').strip()}"
+
+
+@pytest.mark.parametrize("number, is_linked", [
+    (signal.SIGINT, False), (signal.SIGINT, True), (signal.SIGHUP, True), (signal.SIGTERM, True),
+    (signal.SIGKILL, False), (signal.SIGKILL, True)])
+def test_an_interrupted_check_leaves_nothing_or_the_next_run_names_it(world, number, is_linked):
     machine = world.renew("s1")
+    path = [] if is_linked else [hang_before_the_link(machine)]
     before = files(machine.root)
-    check = machine.popen("env", "--default-signal", *COPY.split(), "--check")
-    wait_for(lambda: any((machine.root / SPACE[1:]).iterdir()), "trial")
+    check = machine.popen("env", "--default-signal", *path, *COPY.split(), "--check")
+    made = "PG_*/*" if is_linked else "PG_15_1"
+    wait_for(lambda: any((machine.root / SPACE[1:]).glob(made)), "trial")
     os.killpg(check.pid, number)
     check.communicate(timeout=PATIENCE)
     if number == signal.SIGKILL:
