@@ -31,7 +31,8 @@ static void add_processes(
     }
 }
 
-/* A level of the user's is meant for gzip. A pgBackRest without zstd refuses the last question. */
+/* A level of the user's is meant for gzip. A pgBackRest without zstd refuses the last question.
+ * Level 1 is up to twice as quick as the default of zstd, and still as small as that of gzip. */
 void backup_speed_add_backup(
     struct text *out, const struct conf_backup *backup, uint64_t processors)
 {
@@ -41,7 +42,7 @@ void backup_speed_add_backup(
         add_is_unset(out, backup, "backup compress-type");
         add_is_unset(out, backup, "backup compress-level");
         add_help(out, backup, "backup --compress-type=zst");
-        text_add(out, " >/dev/null && echo --compress-type=zst)");
+        text_add(out, " >/dev/null && echo --compress-type=zst --compress-level=1)");
     }
 }
 

@@ -29,6 +29,7 @@ def option(lab, command, name):
 @pytest.mark.long
 def test_the_daemon_compresses_with_zstd(lab):
     assert option(lab, "backup", "compress-type") == "zst"
+    assert option(lab, "backup", "compress-level") == "1"
 
 
 @pytest.mark.long
