@@ -163,7 +163,7 @@ static enum status read_tablespaces(
     return STATUS_OK;
 }
 
-enum status fetch_find_tablespaces(
+static enum status ask_for_tablespaces(
     const struct recovery *recovery, struct fetch_tablespaces *tablespaces, struct err *err)
 {
     static char memory[BACKUPS_JSON_MAX];
@@ -181,10 +181,27 @@ enum status fetch_find_tablespaces(
     if (status == STATUS_OK) {
         status = tree_json_parse(&tree, call.output.data, call.output.length, &info, err);
     }
-    status = status != STATUS_OK ? status : read_tablespaces(info, tablespaces, err);
-    return status != STATUS_OK || recovery->live == NULL
-               ? status
-               : links_each(recovery->live, match_tablespace, tablespaces, err);
+    return status != STATUS_OK ? status : read_tablespaces(info, tablespaces, err);
+}
+
+/* pgBackRest reads the whole manifest for each answer. A backup never changes, and a command
+ * restores from one stanza, so the last answer is kept. */
+enum status fetch_find_tablespaces(
+    const struct recovery *recovery, struct fetch_tablespaces *tablespaces, struct err *err)
+{
+    static struct fetch_tablespaces known;
+    static char label[sizeof recovery->plan.label];
+
+    if (label[0] == '\0' || !text_equal(label, recovery->plan.label)) {
+        if (ask_for_tablespaces(recovery, tablespaces, err) != STATUS_OK) {
+            return err->status;
+        }
+        known = *tablespaces;
+        text_copy_cut(label, sizeof label, recovery->plan.label);
+    }
+    *tablespaces = known;
+    return recovery->live == NULL ? STATUS_OK
+                                  : links_each(recovery->live, match_tablespace, tablespaces, err);
 }
 
 /* The WAL gets a directory on the volume that the node has for it. */
