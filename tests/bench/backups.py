@@ -12,7 +12,7 @@ import json
 import pathlib
 import re
 import shutil
-import subprocess
+import threading
 import time
 from typing import Any
 
@@ -34,39 +34,60 @@ PG_CTL = (*systems.AS_POSTGRES, str(lab.POSTGRES_PROGRAMS / "pg_ctl"), "-D", COP
 
 # pgBackRest gives each file to one process, so the data lie in several tables.
 TABLES = 8
-ROWS_AT_ONCE = 10_000
+ROWS_AT_ONCE = 50_000  # They repeat after 8 MB, which is further than gzip and zstd look back.
+SAMPLE = "/var/lib/postgresql/sample"
 ROWS = ("SELECT i, clock_timestamp() AS at, md5(random()::text) AS key,"
         f" repeat('item ' || i || ' ', 8) AS words FROM generate_series(1, {ROWS_AT_ONCE}) i")
 COUNT = "SELECT count(*) FROM orders0"
 
 # Each of our commands, and the work by hand that it is compared with.
-CASES = {"backup now --full": "backup", "restore --into": "restore", "restore": "restore",
-         "setup --from-backup": "restore"}
+BACKUP, INTO, SETUP = "`backup now --full`", "`restore --into`", "`setup --from-backup`"
+SERVES, WHOLE = "`restore`, until the primary serves", "`restore`, until both replicas follow"
+CASES = {BACKUP: "backup", INTO: "restore", SETUP: "restore", SERVES: "restore", WHOLE: "restore"}
 
 Run = tuple[float, float]  # Seconds, and the most megabytes that the first process has had.
 
 
-def timed(host: Any, *command: str) -> Run:
+def timed(host: Any, *command: str, lines: dict[str, float] | None = None) -> Run:
+    """`lines` gets each line of the output, with the seconds after which it came."""
     begun, kilobytes = time.monotonic(), 0
+    said = {} if lines is None else lines
     process = host.popen(*command)
+
+    def read() -> None:
+        for line in process.stdout:
+            said[line.strip()] = time.monotonic() - begun
+
+    reader = threading.Thread(target=read, daemon=True)
+    reader.start()
     while time.monotonic() < begun + DEADLINE:
         status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
         kilobytes = max([kilobytes, *map(int, re.findall(r"VmHWM:\s*(\d+)", status))])
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            said = process.communicate(timeout=0.1)[0]
-            if process.returncode != 0:
-                raise RuntimeError(f"{' '.join(command)}: {said}")
+        reader.join(0.1)
+        if not reader.is_alive():
+            if process.wait(DEADLINE) != 0:
+                raise RuntimeError(f"{' '.join(command)}: {' '.join(said)}")
             return time.monotonic() - begun, kilobytes / 1000
     raise TimeoutError(f"not within {DEADLINE} s: {' '.join(command)}")
 
 
-def fill(cluster: Any, gigabytes: float) -> None:
-    size = "SELECT pg_database_size(current_database())"
-    while cluster.sql(None, size)[0][0] < gigabytes * 1e9:
-        cluster.sql(None, ";".join(f"CREATE TABLE IF NOT EXISTS orders{n} AS {ROWS} WITH NO DATA;"
-                                   f"INSERT INTO orders{n} {ROWS}" for n in range(TABLES)))
-        cluster.wait_until_archived()
-    cluster.sql(None, "VACUUM (FREEZE, ANALYZE)")
+def fill(deployment: deployments.Baton, gigabytes: float) -> None:
+    """COPY FREEZE writes each page once, and for this time the archive compresses with lz4."""
+    cluster = deployment.cluster
+    file = deployment.machines[cluster.wait_for_primary()].root / "etc/pgbackrest.conf"
+    options = file.read_text()
+    file.write_text(f"{options}\n[global:archive-push]\ncompress-type=lz4\n")
+    with contextlib.closing(cluster.connect(None)) as connection:
+        cursor = connection.cursor()
+        cursor.execute(f"CREATE TEMP TABLE sample AS {ROWS}; COPY sample TO '{SAMPLE}' BINARY;"
+                       "SELECT pg_relation_size('sample')")
+        copies = max(1, round(gigabytes * 1e9 / TABLES / cursor.fetchone()[0]))
+        for n in range(TABLES):
+            cursor.execute(f"CREATE TABLE orders{n} (LIKE sample) WITH (autovacuum_enabled = off);"
+                           + f"COPY orders{n} FROM '{SAMPLE}' (FORMAT binary, FREEZE);" * copies)
+            cluster.wait_until_archived()
+    file.write_text(options)
+    cluster.wait_until_replicated(replayed=True)
 
 
 class Round:
@@ -136,12 +157,14 @@ class Round:
 
     def ours(self) -> dict[str, Run]:
         found = {}
-        found["backup now --full"], moment = self.back_up("pgbatonctl", "backup", "now", "--full")
+        found[BACKUP], moment = self.back_up("pgbatonctl", "backup", "now", "--full")
         restore = ("pgbatonctl", "restore", "--to", moment)
-        found["restore --into"] = timed(self.host, *restore, "--into", COPY, "--port", "15432")
+        found[INTO] = timed(self.host, *restore, "--into", COPY, "--port", "15432")
         self.end_copy()
-        found["setup --from-backup"] = self.set_up_a_copy(moment)
-        found["restore"] = timed(self.host, *restore, "--force")
+        found[SETUP] = self.set_up_a_copy(moment)
+        lines: dict[str, float] = {}
+        found[WHOLE] = timed(self.host, *restore, "--force", lines=lines)
+        found[SERVES] = lines["The primary serves these data"], found[WHOLE][1]
         assert self.cluster.sql(None, COUNT) == [(self.rows,)], "the cluster has other rows"
         timed(self.host, "pgbatonctl", "restore", "--done", "--force")
         scenarios.wait_for(self.cluster.is_whole, DEADLINE, "the replicas", poll_seconds=1)
@@ -151,9 +174,11 @@ class Round:
 def measure(gigabytes: float, runs: int) -> dict[str, list[Run]]:
     found = collections.defaultdict(list)
     deployment = deployments.Baton(lab.BUILD)
-    with deployment.cluster as cluster:
+    with deployment.cluster:
         deployment.open()
-        fill(cluster, gigabytes)
+        # Otherwise the daemon would read each backup while the next case is measured.
+        deployment.run("n1", "pgbatonctl", "edit-config", "--force", "-s", "auto_backup.verify=off")
+        fill(deployment, gigabytes)
         for _ in range(runs):
             deployment.wait_until_ready()
             each = Round(deployment)
@@ -167,7 +192,7 @@ def summary(sizes: dict[float, dict[str, list[Run]]]) -> str:
     def seconds(runs: list[Run]) -> str:
         return str(report.median_and_range([took for took, _ in runs]))
 
-    rows = [[f"`{case}`", f"{size:g}", seconds(found[case]), seconds(found[f"{by_hand} by hand"]),
+    rows = [[case, f"{size:g}", seconds(found[case]), seconds(found[f"{by_hand} by hand"]),
              f"{max(memory for _, memory in found[case]):.0f}"]
             for case, by_hand in CASES.items() for size, found in sizes.items()]
     return str(report.table(["", "GB", "seconds", "by hand", "memory of `pgbatonctl`, MB"], rows))

@@ -25,6 +25,7 @@ ROUND_SECONDS = lab.TTL / 10
 OUTAGE_SECONDS = 5
 GAP_DEADLINE = 90
 WHOLE_DEADLINE = 90
+PLANNED_RUNS = 3  # At least. A planned change is soon measured, and its tenths of a second count.
 
 # What docs/clients.md gives a client with several hosts: its options, and those of its kernel.
 MULTI_HOST_OPTIONS = ("target_session_attrs=read-write connect_timeout=2"
@@ -147,6 +148,10 @@ SCENARIOS = [
         lasts=2 * lab.TTL,
     ),
 ]
+
+
+def is_planned(scenario):
+    return scenario.fault in (switch_over, restart, stop_daemon) and not scenario.load
 
 
 class Client:
@@ -376,7 +381,8 @@ class Rounds:
 
     def __init__(self, make, chosen, runs, budget, log_folder):
         self.make = make
-        self.work = [(s, number) for number in range(1, runs + 1) for s in chosen]
+        self.work = [(s, number) for number in range(1, max(runs, PLANNED_RUNS) + 1)
+                     for s in chosen if number <= runs or is_planned(s)]
         self.budget = budget
         self.log_folder = log_folder
         self.results = {scenario.name: [] for scenario in chosen}
