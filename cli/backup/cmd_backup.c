@@ -89,7 +89,8 @@ static int back_up(struct backup_job *job, bool is_full)
     backup_speed_add_backup(&text, backup, size_own().processors);
     backup_add_backup(&text, backup, is_full);
     if (!repository_run_shown(&job->repository, line, job->node.postgresql.superuser.password)) {
-        return ctl_error("pgBackRest has made no backup");
+        return ctl_error("pgBackRest has made no backup. If the primary was stopped or changed "
+                         "meanwhile, run this command again on the present one");
     }
     (void)printf("Success: the backup is in the stanza %s\n", backup->stanza);
     return CTL_OK;

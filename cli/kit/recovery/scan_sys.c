@@ -77,8 +77,9 @@ enum status scan_judge_end(const struct recovery *recovery, uint64_t commit_us, 
     }
     return ERR(
         err, NOT_FOUND,
-        "the archive does not reach that %s. It has %s%s, and the WAL behind that is missing or "
-        "cannot be read. Choose that time or an earlier one, or repair the archive",
+        "the archive does not reach that %s. It has %s%s, so either nothing was committed later, "
+        "or later WAL is missing or cannot be read. Choose that time or an earlier one. If there "
+        "were later commits, repair the archive",
         target->kind == RECOVERY_TIME ? "time" : "position",
         commit_us == 0 ? "no commit after the backup, which reaches " : "commits up to ",
         recovery_print_time(
