@@ -4,6 +4,7 @@
 #include "base/clock_sys.h"
 #include "base/prng.h"
 #include "cli/act/restart.h"
+#include "cli/act/switchover.h"
 #include "cli/each.h"
 #include "cli/kit/await.h"
 #include "cli/member.h"
@@ -157,6 +158,11 @@ static int prepare(struct restart *restart, const struct node *cluster, struct s
         return CTL_OK;
     }
     warn_of_operation(cluster, selection);
+    for (uint32_t i = 0; i < selection->count && !restart->force; i++) {
+        if (member_is_leader(selection->members[i]) && restart->scheduled_at[0] == '\0') {
+            switchover_warn_of_backup(cluster);
+        }
+    }
     status = confirm(restart, selection);
     status = status != CTL_OK ? status : ask_version(restart);
     if (status == CTL_OK && restart->scheduled_at[0] != '\0' &&

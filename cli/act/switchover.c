@@ -297,6 +297,14 @@ static int ask_time(struct switchover *change, const struct node *cluster)
     return status;
 }
 
+void switchover_warn_of_backup(const struct node *cluster)
+{
+    if (member_flag(tree_child(cluster, "backup"), "running")) {
+        (void)printf("Warning: a backup is running. If the primary stops now, that backup fails, "
+                     "and clients wait until the archive has the last WAL.\n");
+    }
+}
+
 static int confirm(const struct switchover *change, const char *scope, const char *leader)
 {
     char question[QUESTION_SIZE];
@@ -349,6 +357,9 @@ static int prepare(struct ctl *ctl, struct switchover *change, const struct node
     status = status != CTL_OK ? status : ask_time(change, cluster);
     if (status != CTL_OK) {
         return status;
+    }
+    if (!change->options.force && change->scheduled_at[0] == '\0') {
+        switchover_warn_of_backup(cluster);
     }
     return confirm(
         change, member_field(cluster, "scope"), leader == NULL ? "" : member_field(leader, "name"));

@@ -29,4 +29,7 @@ int switchover_parse_and_run(
 /* Switches over to this member, without a question. */
 int switchover_to(struct ctl *ctl, const char *candidate);
 
+/* Before a question whose answer stops the primary. `cluster` is the answer to GET /cluster. */
+void switchover_warn_of_backup(const struct node *cluster);
+
 #endif

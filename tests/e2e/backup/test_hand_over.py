@@ -204,6 +204,24 @@ def test_there_is_no_pause_during_a_backup(lab):
 
 
 @pytest.mark.long
+def test_the_question_warns_of_a_running_backup(lab):
+    primary, replica = lab.primary(), lab.replicas()[0]
+    switchover = ("switchover", "--leader", primary, "--candidate", replica)
+
+    def warns(*words):
+        shown = lab.ctl(*words, "--scheduled", "now", typed="n\n", check=False, on=primary).stdout
+        assert "Are you sure" in shown
+        return "Warning: a backup is running" in shown
+
+    with held_back(lab, "--start-fast"):
+        lab.patch_config({"auto_backup": {"every": 10}})
+        lab.wait_for(lambda: warns(*switchover), "the warning")
+        assert warns("restart", "demo", primary) and not warns("restart", "demo", replica)
+        lab.patch_config({"auto_backup": {"every": None}})
+    lab.wait_for(lambda: not warns(*switchover), "the end of the backup")
+
+
+@pytest.mark.long
 def test_a_successor_of_the_first_release_with_backups_archives_the_rest(lab):
     older = lab.replicas()[0]
     lab.nodes[older].command = (str(release.WITH_BACKUPS[0].programs() / "pgbaton"),)
