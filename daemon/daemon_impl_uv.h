@@ -50,9 +50,9 @@ struct daemon {
     char bind_address[RAFT_ADDRESS_SIZE];
     uint32_t partner_count;
     char partners[RAFT_MEMBERS_MAX][RAFT_ADDRESS_SIZE];
-    char data_dir[1024];     /* raft.data_dir */
-    bool joins_only;         /* Its data were left behind, see pg_record. */
-    bool waits_for_partners; /* As in struct ha_settings. */
+    char data_dir[1024];             /* raft.data_dir */
+    bool joins_only;                 /* Its data were left behind, see pg_record. */
+    uint64_t seeds_awaited_until_ms; /* As in struct raft_settings. */
     char guard_path[1024];
 
     /* The engine and what surrounds it. */

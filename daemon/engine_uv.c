@@ -8,6 +8,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "conf/history_file.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/memory_sys.h"
@@ -65,6 +66,8 @@ void daemon_feed(struct daemon *daemon, struct ha_event event)
     engine_feed(daemon->engine, daemon_time(), event);
 }
 
+#define PARTNERS_AWAITED_MS 60000
+
 static bool store_has(const struct daemon *daemon, const char *name)
 {
     char path[sizeof daemon->data_dir + 32];
@@ -73,8 +76,9 @@ static bool store_has(const struct daemon *daemon, const char *name)
     return file_exists(path);
 }
 
-/* If the data have served in a cluster, a silent partner may still have its store. `remove` and
- * `upgrade` empty the stores on purpose, and each leaves a file. */
+/* If the data have served in a cluster, a silent partner may still have its store. Without the key
+ * that wait ends, because the partner may be lost for good. `remove` and `upgrade` empty the stores
+ * on purpose, and each leaves a file. */
 static void limit_forming(struct daemon *daemon)
 {
     const struct conf *conf = &daemon->conf.conf;
@@ -82,9 +86,14 @@ static void limit_forming(struct daemon *daemon)
         conf->witness ? (struct pg_record){0} : files_peek_record(conf->postgresql.data_dir);
 
     daemon->joins_only = record.left_behind;
-    daemon->waits_for_partners = (conf->raft.wait_for_partners || record.marker_epoch != 0) &&
-                                 !store_has(daemon, "data.mdb.removed") &&
-                                 !store_has(daemon, HISTORY_FILE_NAME);
+    if (store_has(daemon, "data.mdb.removed") || store_has(daemon, HISTORY_FILE_NAME)) {
+        return;
+    }
+    if (conf->raft.wait_for_partners) {
+        daemon->seeds_awaited_until_ms = TIME_NEVER;
+    } else if (record.marker_epoch != 0) {
+        daemon->seeds_awaited_until_ms = clock_boot_ms() + PARTNERS_AWAITED_MS;
+    }
 }
 
 enum status daemon_open_engine(struct daemon *daemon, struct err *err)

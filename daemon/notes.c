@@ -52,13 +52,18 @@ static bool is_news(enum raft_note_kind kind)
 
 void notes_raft(void *owner, const struct raft_note *note)
 {
+    const struct daemon *daemon = owner;
     char line[200];
     struct text text;
 
-    (void)owner;
     text_init(&text, line, sizeof line);
     raft_describe_note(&text, note);
     log_write(is_news(note->kind) ? LOG_INFO : LOG_DEBUG, "raft: %s", line);
+    if (note->kind == RAFT_NOTE_FORMED && note->b <= daemon->partner_count) {
+        log_warning("a new cluster begins without some nodes of raft.partner_addrs. That is usual "
+                    "at the first start. If such a node has the data of an earlier cluster, stop "
+                    "this one, and see \"Replace a lost machine\" in the manual");
+    }
 }
 
 static enum log_level ha_level(enum ha_note_kind kind)

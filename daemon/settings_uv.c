@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "conf/method.h"
 #include "conf/tls.h"
 #include "conf/tree_json.h"
@@ -64,7 +65,7 @@ void settings_raft(const struct daemon *daemon, struct raft_settings *settings)
     settings->random_seed = clock_random_u64();
     settings->new_cluster_id = clock_random_u64() | 1;
     settings->joins_only = daemon->joins_only;
-    settings->waits_for_seeds = daemon->waits_for_partners;
+    settings->seeds_awaited_until_ms = daemon->seeds_awaited_until_ms;
 }
 
 static void write_tags(const struct conf_tags *tags, char *json, size_t size)
@@ -104,7 +105,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
         member->pg_port = (uint16_t)conf->postgresql.connect_address.port;
     }
     settings->joins_only = daemon->joins_only;
-    settings->waits_for_partners = daemon->waits_for_partners;
+    settings->waits_for_partners = daemon->seeds_awaited_until_ms == TIME_NEVER;
     settings->witness = conf->witness;
     /* With this method of `setup`, the data come from a node that may start later. */
     settings->can_bootstrap =

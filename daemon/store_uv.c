@@ -118,6 +118,22 @@ static enum status check_volume(const struct conf *conf, struct err *err)
                : files_check_store_volume(conf->postgresql.data_dir, conf->raft.data_dir, err);
 }
 
+/* PostgreSQL reads its certificate there, so root gives a new directory to PostgreSQL's user. */
+static enum status make_dir(const struct conf *conf, struct err *err)
+{
+    struct files files = {.change_user = false};
+    enum status status;
+
+    if (conf->witness || conf->tls.node_file == NULL || file_exists(conf->raft.data_dir)) {
+        return file_make_dirs(conf->raft.data_dir, 0700, err);
+    }
+    text_copy_cut(files.data_dir, sizeof files.data_dir, conf->postgresql.data_dir);
+    status = files_find_owner(&files, err);
+    text_copy_cut(files.data_dir, sizeof files.data_dir, conf->raft.data_dir);
+    status = status == STATUS_OK ? files_make_dir(&files, err) : status;
+    return status == STATUS_OK ? file_sync_parent(conf->raft.data_dir, err) : status;
+}
+
 enum status store_open(struct daemon *daemon, struct store_image **image, struct err *err)
 {
     const char *dir = daemon->conf.conf.raft.data_dir;
@@ -127,7 +143,7 @@ enum status store_open(struct daemon *daemon, struct store_image **image, struct
     if (status != STATUS_OK) {
         return status;
     }
-    status = file_make_dirs(dir, 0700, err);
+    status = make_dir(&daemon->conf.conf, err);
     if (status != STATUS_OK) {
         err_add_context(err, "raft.data_dir");
     }

@@ -15,7 +15,9 @@
 
 bool raft_may_form(const struct raft *raft)
 {
-    for (uint32_t i = 0; i < raft->peer_count && raft->settings.waits_for_seeds; i++) {
+    const bool waits = raft->now_ms < raft->settings.seeds_awaited_until_ms;
+
+    for (uint32_t i = 0; i < raft->peer_count && waits; i++) {
         const struct peer *peer = &raft->peers[i];
 
         if (peer->seed && !(peer->empty && raft_peer_is_fresh(raft, peer))) {

@@ -334,7 +334,8 @@ struct raft_settings {
     uint64_t random_seed;
     uint64_t new_cluster_id; /* An odd random number that is used if this node forms the cluster. */
     bool joins_only;         /* An empty node takes no part in forming a cluster. */
-    bool waits_for_seeds;    /* The same, until it hears that all seeds are empty too. */
+    /* The same until this time, unless it hears that all seeds are empty too. */
+    uint64_t seeds_awaited_until_ms;
     uint64_t claims[RAFT_CLAIMS]; /* 0: none. */
 };
 

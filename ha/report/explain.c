@@ -54,6 +54,13 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
                "in the data directory here, and restart the daemon, which then begins a new "
                "cluster with these data";
     }
+    if (ha->raft.member_count == 0 && ha->facts.record.marker_epoch != 0 &&
+        !ha->settings.waits_for_partners) {
+        return "the Raft store of this node is empty, and no majority lets it in again: start the "
+               "nodes that are down; if most stores were lost, run \"" CTL_NAME
+               " recover\" on the node with the newest data; if no node with a store answers "
+               "within a minute, a majority of raft.partner_addrs begins a new cluster";
+    }
     if (ha->raft.member_count == 0 && ha->facts.record.marker_epoch != 0) {
         return "the Raft store of this node is empty, and no majority lets it in again: start the "
                "nodes that are down; if most stores were lost, run \"" CTL_NAME

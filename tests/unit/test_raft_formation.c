@@ -101,7 +101,7 @@ static void test_a_node_that_waits_for_its_seeds_forms_only_with_all(void **stat
         struct raft_cluster *cluster = raft_cluster_create(3, 11);
 
         for (uint32_t i = 0; i < 2; i++) {
-            cluster->nodes[i].waits_for_seeds = (waiting >> i & 1) != 0;
+            cluster->nodes[i].seeds_awaited_until_ms = (waiting >> i & 1) != 0 ? UINT64_MAX : 0;
             raft_cluster_start(&cluster->nodes[i]);
         }
         raft_cluster_run(cluster, 30000);
@@ -111,6 +111,22 @@ static void test_a_node_that_waits_for_its_seeds_forms_only_with_all(void **stat
         assert_int_equal(count_in_a_cluster(cluster), 3);
         raft_cluster_destroy(cluster);
     }
+}
+
+static void test_a_majority_forms_when_its_wait_for_the_seeds_is_over(void **state)
+{
+    struct raft_cluster *cluster = raft_cluster_create(3, 11);
+
+    (void)state;
+    for (uint32_t i = 0; i < 2; i++) {
+        cluster->nodes[i].seeds_awaited_until_ms = cluster->now_ms + 30000;
+        raft_cluster_start(&cluster->nodes[i]);
+    }
+    raft_cluster_run(cluster, 29000);
+    assert_int_equal(count_in_a_cluster(cluster), 0);
+    raft_cluster_run(cluster, 10000);
+    assert_int_equal(count_in_a_cluster(cluster), 2);
+    raft_cluster_destroy(cluster);
 }
 
 /* Each pair in turn, so that the smallest id is once among them and once not. */
@@ -361,6 +377,7 @@ int main(void)
         cmocka_unit_test(test_a_seed_with_another_spelling_counts_once),
         cmocka_unit_test(test_a_minority_never_forms),
         cmocka_unit_test(test_a_node_that_waits_for_its_seeds_forms_only_with_all),
+        cmocka_unit_test(test_a_majority_forms_when_its_wait_for_the_seeds_is_over),
         cmocka_unit_test(test_who_only_joins_is_not_counted),
         cmocka_unit_test(test_nobody_forms_while_two_have_the_same_claim),
         cmocka_unit_test(test_nobody_forms_while_it_is_not_heard),

@@ -41,3 +41,21 @@ def test_they_wait_and_recover_on_the_third_makes_all_whole(lab: Lab, keep_data:
     lab.wait_until_healthy()
     for name in lab.nodes:
         assert lab.sql(name, f"TABLE kept_{keep_data}") == [(1,)]
+
+
+def test_without_the_key_a_majority_serves_if_all_stores_and_one_machine_are_lost() -> None:
+    with Lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        primary, (replica, lost) = lab.primary(), lab.replicas()
+        lab.sql(primary, "CREATE TABLE kept AS SELECT 1")
+        for name in (primary, replica, lost):
+            lab.kill_node(name)
+            shutil.rmtree(lab.node(name).raft)  # PostgreSQL's certificate was there too.
+            lab.node(name).log.write_text("")
+        lab.start(primary, replica)
+        lab.wait_while(lambda: lab.primary() is None, 45, "they wait for the third")
+        assert lab.sql(lab.wait_for_primary(), "TABLE kept") == [(1,)]
+        assert lab.sql(lab.wait_for_primary(), "SHOW ssl") == [("on",)]
+        assert any("a new cluster begins without" in node.log.read_text()
+                   for node in lab.nodes.values())
