@@ -66,7 +66,10 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     if (watch->glances == 0) {
-        machine_find_places(&daemon->conf.conf, &daemon->effective->postgresql, &watch->places);
+        machine_find_places(
+            &daemon->conf.conf, &daemon->effective->postgresql,
+            daemon->local == NULL || daemon->closing ? "" : local_server_certificate(daemon->local),
+            &watch->places);
         watch->daemon_has_read = watch->was_reloaded;
         watch->was_reloaded = false;
         watch->server_has_read = reload_wall_ms != watch->server_reload_wall_ms;

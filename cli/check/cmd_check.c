@@ -251,7 +251,7 @@ static void look_before_start(struct check *check, struct conf_file *file)
     here_look(conf, &postgresql, here);
     check_here(check, here);
     free(here);
-    machine_find_places(conf, &postgresql, &places);
+    machine_find_places(conf, &postgresql, "", &places);
     machine_look(&places, &machine);
     check_machine(check, "", &machine, clock_wall_ms());
 }

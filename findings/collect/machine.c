@@ -155,13 +155,15 @@ static void add_file(
 
 /* PostgreSQL uses TLS only if `ssl` is on, and then it has a name for the file. */
 static void add_server_certificate(
-    struct machine_places *places, const struct conf_postgresql *postgresql)
+    struct machine_places *places, const struct conf_postgresql *postgresql, const char *in_use)
 {
     const struct node *parameters = postgresql->parameters;
     const char *file = node_text(tree_child_nocase(parameters, "ssl_cert_file"));
     bool is_on = false;
 
-    if (node_bool(tree_child_nocase(parameters, "ssl"), &is_on) && is_on) {
+    if (in_use[0] != '\0') {
+        add_file(places, MACHINE_SERVER_CERTIFICATE, postgresql->data_dir, in_use, false);
+    } else if (node_bool(tree_child_nocase(parameters, "ssl"), &is_on) && is_on) {
         add_file(
             places, MACHINE_SERVER_CERTIFICATE, postgresql->data_dir,
             file != NULL ? file : "server.crt", false);
@@ -169,7 +171,7 @@ static void add_server_certificate(
 }
 
 void machine_find_places(
-    const struct conf *conf, const struct conf_postgresql *postgresql,
+    const struct conf *conf, const struct conf_postgresql *postgresql, const char *certificate,
     struct machine_places *places)
 {
     *places = (struct machine_places){.dir_count = 0};
@@ -185,7 +187,7 @@ void machine_find_places(
     if (postgresql->data_dir != NULL) {
         add_dir(places, "pg_wal", postgresql->data_dir, "pg_wal");
     }
-    add_server_certificate(places, postgresql);
+    add_server_certificate(places, postgresql, certificate);
     if (conf->watchdog.mode != CONF_WATCHDOG_OFF && conf->watchdog.device != NULL) {
         text_copy_cut(places->watchdog, sizeof places->watchdog, conf->watchdog.device);
     }

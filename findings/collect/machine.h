@@ -98,9 +98,10 @@ struct machine_places {
     struct machine_place files[MACHINE_CERTIFICATES_MAX];
 };
 
-/* `postgresql` is the section that is in effect. */
+/* `postgresql` is the section that is in effect. `certificate` is the file that its server uses, or
+ * "" for that of the settings. */
 void machine_find_places(
-    const struct conf *conf, const struct conf_postgresql *postgresql,
+    const struct conf *conf, const struct conf_postgresql *postgresql, const char *certificate,
     struct machine_places *places);
 
 #endif

@@ -103,6 +103,9 @@ void local_set_address(struct local *local, uint64_t epoch);
 /* True if the interface of one of these addresses is down, or has no carrier. */
 bool local_lacks_link(const struct local *local);
 
+/* The ssl_cert_file of the running server, wherever it was set; "": none, or not known. */
+const char *local_server_certificate(const struct local *local);
+
 /* Whether the cluster went on without this node. If so, the data directory says it until its server
  * follows a primary or becomes one. */
 void local_set_left_behind(struct local *local, bool is_left_behind);

@@ -32,6 +32,7 @@ struct clients {
     bool is_settled; /* The last answer came, and named the same as the one before. */
     struct pg_use seen[PG_USE_KINDS]; /* The last answer. */
     int64_t access_wall_ms; /* pg_hba.conf was read with the settings of this time; 0: never. */
+    char certificate[FILES_PATH_SIZE];
 };
 LOCAL_STATE(clients);
 
@@ -83,6 +84,9 @@ static const char access_query[] =
     " auth_method), address FROM pg_catalog.pg_hba_file_rules()"
     " WHERE error IS NULL AND address OPERATOR(pg_catalog.!~) '^(127[.]|::1$|localhost$)'"
     " AND database::pg_catalog.text OPERATOR(pg_catalog.<>) '{replication}' ORDER BY 1";
+
+static const char certificate_query[] = "SELECT pg_catalog.current_setting('ssl_cert_file')"
+                                        " WHERE pg_catalog.current_setting('ssl')::pg_catalog.bool";
 
 static uint64_t read_number(const struct sql_result *result, uint32_t row, uint32_t column)
 {
@@ -192,6 +196,27 @@ static void on_access(void *owner, const struct sql_result *result)
     local_flush(local);
 }
 
+static void on_certificate(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    struct clients *clients = local->clients;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("the certificate of the server is not known: %s", result->text);
+    } else {
+        text_copy_cut(
+            clients->certificate, sizeof clients->certificate,
+            result->row_count == 1 ? sql_cell(result, 0, 0) : "");
+    }
+    local->facts.clients.reload_wall_ms = clients->access_wall_ms;
+    local_flush(local);
+}
+
+const char *local_server_certificate(const struct local *local)
+{
+    return local->clients->certificate;
+}
+
 static bool may_have_changed(const struct local *local)
 {
     const struct clients *clients = local->clients;
@@ -239,8 +264,9 @@ void clients_watch(struct local *local)
     struct clients *clients = local->clients;
     const int64_t conf_wall_ms = local->up.memory.conf_load_wall_ms;
 
-    if (clients->access_wall_ms != conf_wall_ms && watch_ask(local, access_query, on_access)) {
-        clients->access_wall_ms = local->facts.clients.reload_wall_ms = conf_wall_ms;
+    if (clients->access_wall_ms != conf_wall_ms && watch_ask(local, access_query, on_access) &&
+        watch_ask(local, certificate_query, on_certificate)) {
+        clients->access_wall_ms = conf_wall_ms;
         find_unbound(local);
     }
     if (time_since(clock_boot_ms(), clients->asked_ms) >= GAP_MS && may_have_changed(local)) {

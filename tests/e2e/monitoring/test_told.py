@@ -117,6 +117,22 @@ def test_an_address_that_is_not_bound_and_a_certificate_that_is_not_read(lab: La
 
 
 @pytest.mark.long
+def test_a_certificate_from_alter_system_is_judged(lab: Lab) -> None:
+    def expires() -> bool:
+        return "certificate_expires" in str(lab.rest(node.name, "/cluster")[1]["findings"])
+
+    node = lab.nodes[lab.replicas()[0]]
+    make_certificate(node.home, 3)
+    for query in (f"ALTER SYSTEM SET ssl_cert_file = '{node.home}/crt'",
+                  f"ALTER SYSTEM SET ssl_key_file = '{node.home}/key'", "SELECT pg_reload_conf()"):
+        lab.sql(node.name, query)
+    lab.wait_for(expires, "the note")
+    for query in "ALTER SYSTEM RESET ALL", "SELECT pg_reload_conf()":
+        lab.sql(node.name, query)
+    lab.wait_for(lambda: not expires(), "the end of the note")
+
+
+@pytest.mark.long
 def test_a_client_that_stays_with_the_old_primary(lab: Lab) -> None:
     old = lab.primary()
     lab.sql(old, "CREATE ROLE stays LOGIN PASSWORD 'x'")
