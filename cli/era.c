@@ -123,7 +123,10 @@ bool era_is_meant(
     }
     (void)printf(
         "The cluster has no quorum, so it cannot know what the last primary wrote alone. That is "
-        "lost, in every mode.\n");
+        "lost, in every mode.\n"
+        "Warning: if you replaced members while that primary was alone, it will not learn of this "
+        "failover, and becomes a second primary when it boots. In that case keep its machine off "
+        "the network until you have stopped its daemon and emptied its raft.data_dir.\n");
     return options->force || era_confirm(candidate, "take over");
 }
 

@@ -241,9 +241,9 @@ static void ask_to_remove(struct daemon *daemon, const struct move_message *ques
     }
     if (removal->node != question->old_id) {
         *removal = (struct move_removal){.node = question->old_id};
-        log_info(
+        log_warning(
             "member \"%s\" is silent and has come back at another address, so it is removed and "
-            "joins again",
+            "joins again; if that machine is only a clone of it, take the clone off the network",
             question->text);
     }
     removal->ask_id = clock_random_u64() | 1;

@@ -158,7 +158,9 @@ static void warn_of_slots(const struct node *leader, const struct standby_change
               "dropped here after member_slots_ttl, and until then `promote-cluster` here brings "
               "it back."
             : "Unless the other cluster was demoted or shut down first, their subscribers may be "
-              "ahead of this cluster. The slots are then blocked; see \"A logical slot is lost\".");
+              "ahead of this cluster. The slots are then blocked; see \"A logical slot is lost\". "
+              "If it was shut down and then went on without this cluster, no slot is blocked, and "
+              "its subscribers miss commits: copy their tables again.");
 }
 
 static void tell_of_demotion(const struct standby_change *change)

@@ -449,6 +449,11 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
     if (status == CTL_OK) {
         status = change->without_quorum ? era_fail_over(ctl, change->candidate, &change->options)
                                         : send_change(ctl, change);
+        if (status != CTL_OK && !change->planned && member_flag(cluster, "pause")) {
+            (void)fprintf(
+                stderr, "In a pause the primary has to stop before another node takes over. If its "
+                        "disk hangs, switch its machine off, and run this again.\n");
+        }
     }
     if (status != CTL_OK) {
         return status;

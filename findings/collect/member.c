@@ -203,7 +203,9 @@ static void collect_server(
     if (is_up && status->why_unfit[0] != '\0') {
         findings_add(
             found, FINDING_CANNOT_SERVE, status->why_unfit,
-            status->left_alone ? "end the pause" : "start a node that can take over");
+            status->left_alone
+                ? "end the pause; if its disk hangs, switch its machine off, and run a failover"
+                : "start a node that can take over");
     } else if (is_up && status->progress[0] != '\0') {
         collect_waiting(status, found);
     } else if (member->leader && collect_pause(ha, status, found)) {

@@ -334,6 +334,12 @@ static void make_plan(struct console *console, const char *command, const struct
         console->led = stuck_list_led(result, pgbouncer->host, pgbouncer->port);
         if (console->may_be_killed) {
             stuck_plan_resumes(result, plan);
+            if (plan->count > 0) {
+                log_warning(
+                    "PgBouncer at %s: paused databases are resumed, because a daemon may have left "
+                    "them so; if that PAUSE was yours, give it again",
+                    console->host);
+            }
         }
         console->may_be_killed = false;
     } else {

@@ -374,6 +374,9 @@ void archive_watch(struct local *local)
     const bool reads_archive =
         local->following && local->upstream.remote && local->facts.restores_wal;
 
+    if (local->following && findings_find(&local->facts.findings, FINDING_OLD_WAL_WAITS, NULL)) {
+        (void)problem_forget(local, TOPIC_ARCHIVE);
+    }
     if (time_since(clock_boot_ms(), local->archive->looked_ms) <
         (reads_archive ? FOLLOWS_MS : EVERY_MS)) {
         return;
@@ -423,7 +426,11 @@ static void after_command(struct local *local, const struct run_result *result)
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
         local_fail(
-            local, "archive_command fails, so a promotion there would lose commits: %s", why);
+            local, "archive_command fails, so a promotion there would lose commits: %s%s",
+            strstr(local->archive->command, " --archive-async") == NULL
+                ? ""
+                : "move --archive-async from it to pgbackrest.conf; ",
+            why);
         return;
     }
     job = job_new(local, work_mark, after_mark);

@@ -134,3 +134,4 @@ def test_the_next_daemon_resumes_a_database_that_was_killed(lab):
                     "-c", "KILL named", "pgbouncer")
     lab.start(name)
     wait_until_led(lab, name, lab.wait_for_primary(), "named")
+    assert "if that PAUSE was yours" in lab.nodes[name].log.read_text()

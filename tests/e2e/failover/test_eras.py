@@ -64,7 +64,7 @@ def test_force_makes_no_second_primary_and_a_wrong_operator_keeps_the_data_of_th
     assert [lab.status(name, "/primary") for name in (first, second)] == [503, 503]
 
     known = len(lab.nodes[old].log.read_text())
-    go_on(lab, *failover, "--without-quorum", on=first)
+    assert "if you replaced members" in go_on(lab, *failover, "--without-quorum", on=first).stdout
     lab.net.heal()
     wait_for_words(lab, first, "list", f"{old}: .*reinit.*without a quorum gave up")
     assert lab.wait_for_primary() == first

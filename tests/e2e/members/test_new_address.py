@@ -67,6 +67,7 @@ def test_a_primary_that_comes_back_with_a_new_address_joins_with_its_data(lab):
         assert table.stat().st_ino == inode
     lab.wait_for(lambda: lab.voters() == set(lab.nodes), "its vote")
     assert lab.members()[name]["host"] == node.address
+    assert any("only a clone of it" in other.log.read_text() for other in lab.nodes.values())
 
     lab.ctl("switchover", "--leader", lab.primary(), "--candidate", name, "--force")
     lab.wait_until_healthy()

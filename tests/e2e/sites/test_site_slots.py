@@ -109,7 +109,8 @@ def test_a_subscriber_that_was_not_ahead_goes_on_with_the_slot_that_was_kept():
             lab.wait_for(lambda: lab.sql(site_b, "SELECT 1 FROM probe"), "the row at site B")
             for name in SITE_A:
                 lab.kill_node(name)
-        assert "may be ahead" in lab.ctl("promote-cluster", "--force").stdout
+        said = lab.ctl("promote-cluster", "--force").stdout
+        assert "may be ahead" in said and "went on without this cluster" in said
         add_rows(lab, "next", 100)
         wait_for_block(lab)
         for change in ("DISABLE", f"SET (slot_name = {KEPT})", "SET (failover = true)", "ENABLE"):

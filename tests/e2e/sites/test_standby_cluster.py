@@ -438,12 +438,16 @@ def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
     lab.sql("a1", "CREATE TABLE rows (id int)")
     make_backup(lab)
     archive.chmod(0o500)
+    lab.nodes["a1"].change_settings({"postgresql": {"parameters": {
+        "archive_command": archive_command(archive) + " && : --archive-async"}}})
+    lab.ctl("reload", "a1", "--force")
     for _ in range(3):
         write(lab, 1)
         lab.sql("a1", "SELECT pg_switch_wal()")
     write(lab, 1)
     lab.patch_config({"standby_cluster": {"restore_command": f"cp {archive}/%f %p"}})
     lab.wait_for(lambda: "a promotion there would lose" in lab.ctl("list").stdout, "a warning")
+    lab.wait_for(lambda: "move --archive-async" in lab.ctl("list").stdout, "the advice")
     lab.kill_daemon("a1")  # The next one knows that the work is not done.
     archive.chmod(0o700)
     lab.start("a1")
