@@ -173,6 +173,10 @@ static void on_stop_signal(uv_signal_t *handle, int number)
         daemon_stop(daemon, 0);
         return;
     }
+    if (ha_cluster(engine_ha(daemon->engine))->pause_index != 0) {
+        log_warning("the cluster is paused, and only a running daemon notices an old copy of the "
+                    "primary: if you start one meanwhile, run `reinit` for each replica");
+    }
     daemon_feed(
         daemon, (struct ha_event){
                     .kind = HA_EVENT_LOCAL, .local = &(struct ha_local){.kind = HA_LOCAL_LEAVE}});

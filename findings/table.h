@@ -104,9 +104,23 @@ ROW(WAL_FORKED, DATA, WARNING, 0,
     "it has WAL that no other node has, for example from a promotion by hand, so it cannot take "
     "over;",
     "if all others are lost, allow that by deleting the file pgbaton.record in its data directory")
+ROW(ROWS_IN_DOUBT, DATA, WARNING, 0,
+    "it may have wrong rows (case {*number}), because {why}",
+    "if the primary has the right rows, run " CTL("reinit") " for this node; if this is the "
+    "primary, switch over first; if you trust these rows, add rows_in_doubt:{number} to "
+    "accept_findings")
+ROW(OLD_COPY_STARTED, DATA, NOTE, 0,
+    "somebody has started an old copy of it at {time}, so a replica that was not cloned since has "
+    "wrong rows",
+    "run " CTL("reinit") " for each replica whose daemon did not run then")
 ROW(FILE_UNREADABLE, DATA, WARNING, 0,
     "PostgreSQL cannot read \"{*file}\" in its data directory, so clones and rewinds fail",
     "move it away, or change its owner")
+
+TOPIC(SNAPSHOT, "A former primary")
+ROW(WAL_NOT_COMPARED, SNAPSHOT, NOTE, 0,
+    "it has crashed as the primary, and its WAL could not be compared with that of another node",
+    "if its machine has returned to a snapshot, it may have wrong rows, so run " CTL("reinit"))
 
 TOPIC(SERVER, "The PostgreSQL server")
 ROW(SUSPENDED, SERVER, WARNING, STATE,
@@ -432,6 +446,12 @@ ROW(ARCHIVE_DISCARDS, BACKUP, NOTE, 0,
 ROW(NO_BACKUP, BACKUP, NOTE, 0,
     "the cluster archives no WAL, so it cannot go back to the time before a mistake",
     "turn backups on with " CTL("backup enable DIR"))
+
+TOPIC(BACKUP_WAL, "The WAL of a backup")
+ROW(BACKUP_MET_FILE_COPY, BACKUP_WAL, NOTE, 0,
+    "a database was created or moved during the backup that began at {time}, so a restore from "
+    "that backup may give it wrong rows",
+    "run " CTL("backup now") "; this note ends with the next scheduled backup")
 
 TOPIC(SLOTS, "Logical slots")
 ROW(SLOT_NOT_MADE, SLOTS, WARNING, 0, "no logical slot \"{*slot}\": {why}", "")

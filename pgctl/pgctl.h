@@ -46,6 +46,17 @@ enum pg_run {
     PG_RUN_DYING, /* The postmaster is gone, but some of its processes are left. */
 };
 
+/* Why files may have wrong rows. Records keep these numbers. */
+enum pg_doubt {
+    PG_DOUBT_NONE,
+    PG_DOUBT_FILE_COPY,
+    PG_DOUBT_WAL_CHANGED,
+    PG_DOUBT_SIGNAL_REPLACED,
+};
+
+/* The words after "because", also for a number of a newer release. */
+const char *pg_doubt_reason(uint64_t doubt);
+
 /*
  * The daemon's own record in the data directory. It is synced before its content can matter. A
  * clone or rewind copies it and gives it a new data_dir_id. The record says which epoch is the
@@ -72,6 +83,9 @@ struct pg_record {
     uint64_t free_epoch; /* It is left to its users as the primary of this epoch; 0: it is not. */
     /* A promotion began before replay had come here, and nobody has seen that it did; 0: none. */
     uint64_t promised_lsn;
+    bool has_own_signal; /* Its standby.signal had the daemon's text when it began to follow. */
+    uint64_t doubt;      /* An enum pg_doubt. */
+    uint64_t doubt_id;   /* The second in which it arose, by which accept_findings names it. */
 };
 
 /* How far the WAL of a data directory has reached on its disk, in whole records. The daemon keeps

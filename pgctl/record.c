@@ -35,6 +35,13 @@ void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE])
     text_addf(&out, "free_epoch: %" PRIu64 "\n", record->free_epoch);
     pg_lsn_print(record->promised_lsn, lsn);
     text_addf(&out, "promised_lsn: %s\n", lsn);
+    if (record->has_own_signal) {
+        text_add(&out, "has_own_signal: yes\n");
+    }
+    if (record->doubt != PG_DOUBT_NONE) {
+        text_addf(&out, "doubt: %" PRIu64 "\n", record->doubt);
+        text_addf(&out, "doubt_id: %" PRIu64 "\n", record->doubt_id);
+    }
     text_addf(&out, CHECKSUM_KEY "%08" PRIx32 "\n", crc32c(0, text, out.length));
     ASSERT(!text_overflowed(&out));
 }
@@ -76,6 +83,11 @@ static bool parse_fields(const char *text, struct pg_record *record)
     if (!lines_value(text, "promised_lsn", value, sizeof value) ||
         !pg_lsn_parse(value, &record->promised_lsn)) {
         record->promised_lsn = 0;
+    }
+    record->has_own_signal = lines_value(text, "has_own_signal", value, sizeof value);
+    if (!lines_number(text, "doubt", 10, UINT64_MAX, &record->doubt) ||
+        !lines_number(text, "doubt_id", 10, UINT64_MAX, &record->doubt_id)) {
+        record->doubt = record->doubt_id = 0;
     }
     return true;
 }

@@ -75,7 +75,7 @@ MUTANTS: list[tuple[str, ...]] = [
      "(has_no_data(ha) || is_last_resort(ha))", "has_no_data(ha)"),
     ("rewind-file-copy", "a copy of a database in the WAL after a rewind is not seen",
      "pgctl/format/wal.c",
-     "search->has_file_copy = true;", ""),
+     "search->copy_lsn = search->kind_lsn;", ""),
     ("rewind-in-vain", "tables that need WAL of a lost primary follow the next one",
      "ha/rules/rejoin_plan.c", "if (has(input, FLAW_TABLES_AHEAD) &&", "if (false &&"),
     ("sync-until-demoted", "commits wait for nobody as soon as a demotion is asked for",

@@ -7,7 +7,8 @@
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 
-#define GUARD_MS 3000 /* A guard that was started answers by then. */
+#define OLD_COPY_MS (UINT64_C(7) * 24 * 3600 * 1000)
+#define GUARD_MS    3000 /* A guard that was started answers by then. */
 
 static void take_reported(
     const struct ha *ha, const struct findings *reported, bool with_details, struct findings *found)
@@ -51,6 +52,18 @@ static void collect_data(const struct ha *ha, struct findings *found)
     }
     if (ha->cluster.phase == CLUSTER_REVOKED && datadir_has(ha, FLAW_REWIND_ONLY)) {
         findings_add(found, FINDING_WAL_FORKED);
+    }
+    if (facts->data == PG_DATA_VALID && facts->record.doubt != PG_DOUBT_NONE) {
+        findings_add(
+            found, FINDING_ROWS_IN_DOUBT, finding_number(facts->record.doubt_id),
+            pg_doubt_reason(facts->record.doubt));
+    }
+    if (facts->old_copy_wall_ms != 0 &&
+        time_since(ha->wall_ms, facts->old_copy_wall_ms) < OLD_COPY_MS) {
+        char time[WHEN_SIZE];
+
+        when_print(facts->old_copy_wall_ms, ' ', time);
+        findings_add(found, FINDING_OLD_COPY_STARTED, time);
     }
     if (facts->writable && facts->unreadable[0] != '\0') {
         findings_add(found, FINDING_FILE_UNREADABLE, facts->unreadable);

@@ -285,7 +285,7 @@ static enum status write_signal(
         status = remove_in(files->data_dir, "standby.signal", err);
         break;
     case FILES_SIGNAL_STANDBY:
-        status = write_in(files->data_dir, "standby.signal", "", err);
+        status = write_in(files->data_dir, "standby.signal", FILES_STANDBY_TEXT, err);
         break;
     case FILES_SIGNAL_PRIMARY:
         status = write_in(files->data_dir, "standby.signal", FILES_PRIMARY_TEXT, err);

@@ -14,6 +14,10 @@
     "becomes a read-only standby, so that there are never two primaries.\n"                    \
     "Remove this file from a copy of the directory that is to be used without pgbaton.\n"
 
+#define FILES_STANDBY_TEXT                                                                         \
+    "This node is a replica. If it runs without this file, it gets rows that the cluster lacks.\n" \
+    "Use `pgbatonctl failover` to make it the primary.\n"
+
 #define FILES_RESERVE_NAME    PRODUCT_NAME ".reserve"
 #define FILES_STORE_NOTE_NAME PRODUCT_NAME ".store"
 #define FILES_DYNAMIC_NAME    "patroni.dynamic.json"

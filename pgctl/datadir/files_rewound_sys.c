@@ -9,9 +9,11 @@
  * file to another table, their rows appear in that table.
  */
 #include <dirent.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/file_sys.h"
 #include "base/text.h"
@@ -21,7 +23,7 @@
 #define LABEL_BYTES_MAX 4096
 #define SHAPE_OFFSET    32 /* xlp_seg_size, and behind it xlp_xlog_blcksz */
 
-static enum status read_start(const struct files *files, uint64_t *lsn, struct err *err)
+enum status files_read_backup_start(const struct files *files, uint64_t *lsn, struct err *err)
 {
     char path[FILES_PATH_SIZE];
     char start[PG_LSN_TEXT_SIZE];
@@ -29,7 +31,9 @@ static enum status read_start(const struct files *files, uint64_t *lsn, struct e
     enum status status = files_path(path, files->data_dir, "backup_label", err);
 
     if (status == STATUS_OK) {
+        files_act_begin(files);
         status = file_read_alloc(path, LABEL_BYTES_MAX, &label, NULL, err);
+        files_act_end(files);
     }
     if (status == STATUS_OK &&
         (sscanf(label, "START WAL LOCATION: %17s", start) != 1 || !pg_lsn_parse(start, lsn))) {
@@ -47,8 +51,8 @@ static enum status search_segment(
     FILE *file = fopen(path, "re");
     uint8_t *page;
 
-    if (file == NULL) {
-        return files_sys_err(err, "open", path);
+    if (file == NULL) { /* A server that runs may just have recycled the segment. */
+        return errno == ENOENT ? STATUS_OK : files_sys_err(err, "open", path);
     }
     page = malloc(page_bytes);
     while (page != NULL && fread(page, page_bytes, 1, file) == 1 &&
@@ -63,8 +67,17 @@ static enum status search_segment(
     return status;
 }
 
+/* The clock of a file system is coarse, so the two seconds before count too. */
+static bool is_unchanged(const char *path, uint64_t since_wall_ms)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && (uint64_t)info.st_ctime + 2 < since_wall_ms / 1000;
+}
+
 /* In the order of their names, which is that of the timelines, and then that of the positions. */
-static enum status search_segments(const char *dir, struct wal_search *search, struct err *err)
+static enum status search_segments(
+    const char *dir, struct wal_search *search, uint64_t since_wall_ms, struct err *err)
 {
     struct dirent **names = NULL;
     const int count = scandir(dir, &names, NULL, alphasort);
@@ -77,9 +90,12 @@ static enum status search_segments(const char *dir, struct wal_search *search, s
 
         if (status == STATUS_OK &&
             wal_segment_parse(names[i]->d_name, search->shape, &timeline, &lsn) &&
-            lsn + search->shape.segment_bytes > search->from_lsn) {
+            lsn + search->shape.segment_bytes > search->from_lsn &&
+            (search->to_lsn == 0 || lsn < search->to_lsn)) {
             status = files_path(path, dir, names[i]->d_name, err);
-            status = status == STATUS_OK ? search_segment(path, lsn, search, err) : status;
+            if (status == STATUS_OK && !is_unchanged(path, since_wall_ms)) {
+                status = search_segment(path, lsn, search, err);
+            }
         }
         free(names[i]);
     }
@@ -87,22 +103,27 @@ static enum status search_segments(const char *dir, struct wal_search *search, s
     return status;
 }
 
-enum status files_check_file_copies(
-    const struct files *files, struct wal_shape shape, uint64_t from_lsn, struct err *err)
+enum status files_search_wal(
+    const struct files *files, struct wal_search *search, uint64_t since_wall_ms, struct err *err)
 {
-    struct wal_search search = {.shape = shape, .from_lsn = from_lsn};
     char dir[FILES_PATH_SIZE];
     enum status status = files_path(dir, files->data_dir, "pg_wal", err);
 
     files_act_begin(files);
-    if (status == STATUS_OK && from_lsn == 0) {
-        status = read_start(files, &search.from_lsn, err);
-    }
-    if (status == STATUS_OK) {
-        status = search_segments(dir, &search, err);
-    }
+    status = status == STATUS_OK ? search_segments(dir, search, since_wall_ms, err) : status;
     files_act_end(files);
-    if (status == STATUS_OK && search.has_file_copy) {
+    return status;
+}
+
+enum status files_check_file_copies(
+    const struct files *files, struct wal_shape shape, uint64_t from_lsn, struct err *err)
+{
+    struct wal_search search = {.shape = shape, .from_lsn = from_lsn};
+    enum status status =
+        from_lsn == 0 ? files_read_backup_start(files, &search.from_lsn, err) : STATUS_OK;
+
+    status = status == STATUS_OK ? files_search_wal(files, &search, 0, err) : status;
+    if (status == STATUS_OK && wal_search_has_file_copy(&search)) {
         return ERR(err, REFUSED, "a database was created or moved meanwhile, by a copy of files");
     }
     return status;

@@ -6,6 +6,14 @@
 
 #include "pgctl/datadir/files_sys.h"
 
+/* Where backup_label lets replay begin. The status is NOT_FOUND without that file. */
+MUST_CHECK enum status files_read_backup_start(
+    const struct files *files, uint64_t *lsn, struct err *err);
+
+/* Gives the search those segments of pg_wal that have changed since that time. */
+MUST_CHECK enum status files_search_wal(
+    const struct files *files, struct wal_search *search, uint64_t since_wall_ms, struct err *err);
+
 /*
  * STATUS_REFUSED if the WAL behind `from_lsn` tells of a copy of a database's files. Then a rewind
  * gives other data than the source has. `from_lsn` is 0 for the WAL that pg_rewind has copied. WAL

@@ -324,6 +324,17 @@ enum files_signal files_read_signal(const struct files *files)
                                                                        : FILES_SIGNAL_STANDBY;
 }
 
+bool files_has_own_signal(const struct files *files)
+{
+    char path[FILES_PATH_SIZE];
+    char text[sizeof FILES_STANDBY_TEXT + 1];
+    struct err err;
+
+    return files_path(path, files->data_dir, "standby.signal", &err) == STATUS_OK &&
+           file_read(path, text, sizeof text, NULL, &err) == STATUS_OK &&
+           text_equal(text, FILES_STANDBY_TEXT);
+}
+
 static bool is_closed(const struct files *files)
 {
     char path[FILES_PATH_SIZE];
@@ -747,6 +758,7 @@ void files_look_at(const struct files *files, struct files_look *look)
     look->control_mtime_ns = mtime_ns(files, "global/pg_control");
     look->mount_id = files_find_mount(files);
     look->version = read_version(files);
+    look->has_own_signal = files_has_own_signal(files);
     look->signal = files_read_signal(files);
     look->is_backup = has_file(files, "backup_label");
     look->is_closed = is_closed(files);

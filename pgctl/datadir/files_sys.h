@@ -82,10 +82,15 @@ enum files_signal {
                            */
 };
 
+/* True if standby.signal has the text that the daemon writes for a standby. People, other programs
+ * and releases up to 0.4.0 leave that file empty. */
+bool files_has_own_signal(const struct files *files);
+
 struct files_look {
     enum pg_data data;
     enum pg_lost lost;
     enum files_signal signal;
+    bool has_own_signal;
     bool is_backup; /* A base backup that has not been started yet. */
     /* A restored backup that is to be recovered: it has recovery.signal and a restore_command. A
      * promotion that was cut off leaves the signal alone. */

@@ -23,7 +23,9 @@
 #define KIND_FILE_COPY     0    /* XLOG_DBASE_CREATE_FILE_COPY; up to 14 XLOG_DBASE_CREATE */
 #define MANAGER_DATABASE   4    /* RM_DBASE_ID */
 #define KIND_SHUTDOWN      0    /* XLOG_CHECKPOINT_SHUTDOWN */
-#define MANAGER_XLOG       0    /* RM_XLOG_ID */
+#define KIND_BACKUP_END    0x50 /* XLOG_BACKUP_END */
+#define BACKUP_END_BYTES   34
+#define MANAGER_XLOG       0 /* RM_XLOG_ID */
 
 #define CHECKPOINT_REDO_OFFSET 26  /* Behind the header of the record and that of its data. */
 #define CHECKPOINT_HEAD_BYTES  40  /* Up to the end of that field, aligned. */
@@ -260,9 +262,18 @@ static void look_at_kind(struct wal_search *search, const uint8_t *page, uint64_
     const uint64_t at = search->kind_lsn - page_lsn;
 
     if (search->kind_lsn > page_lsn && at < search->shape.page_bytes &&
-        (page[at] & KIND_MASK) == KIND_FILE_COPY && page[at + 1] == MANAGER_DATABASE) {
-        search->has_file_copy = true;
+        (page[at] & KIND_MASK) == KIND_FILE_COPY && page[at + 1] == MANAGER_DATABASE &&
+        (search->copy_lsn == 0 || search->kind_lsn < search->copy_lsn)) {
+        search->copy_lsn = search->kind_lsn;
     }
+}
+
+/* That record has only the position at which its backup began. */
+static bool ends_backup(const uint8_t *record, uint64_t start_lsn)
+{
+    return (record[RECORD_KIND_OFFSET] & KIND_MASK) == KIND_BACKUP_END &&
+           record[RECORD_KIND_OFFSET + 1] == MANAGER_XLOG &&
+           memcmp(&record[BACKUP_END_BYTES - sizeof start_lsn], &start_lsn, sizeof start_lsn) == 0;
 }
 
 bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t page_lsn)
@@ -283,6 +294,11 @@ bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t pa
         memcpy(&bytes, &page[lsn - page_lsn], sizeof bytes);
         if (bytes < WAL_RECORD_BYTES_MIN) {
             break;
+        }
+        if (search->finds_end && bytes == BACKUP_END_BYTES &&
+            lsn + bytes <= page_lsn + shape.page_bytes &&
+            ends_backup(&page[lsn - page_lsn], search->from_lsn)) {
+            search->to_lsn = lsn;
         }
         if (lsn >= search->from_lsn) {
             search->kind_lsn =

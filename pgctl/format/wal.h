@@ -84,14 +84,21 @@ MUST_CHECK bool wal_page_find_end(
     const uint8_t *page, uint64_t page_lsn, struct wal_shape shape, uint64_t limit_lsn,
     uint64_t *end_lsn);
 
-/* A search for records that make replay copy the directory of a database. Set the first two
+/* A search for records that make replay copy the directory of a database. Set the first four
  * fields, and leave the others zero. */
 struct wal_search {
     struct wal_shape shape;
     uint64_t from_lsn; /* Records that begin before it do not count. */
+    uint64_t to_lsn;   /* Nor do those that begin behind this; 0: no end is known. */
+    bool finds_end;    /* The end of a backup that began at from_lsn becomes to_lsn. */
     uint64_t kind_lsn; /* Where the last record tells its kind; perhaps on the next page. */
-    bool has_file_copy;
+    uint64_t copy_lsn; /* A position in the first record that copies; 0: none was found. */
 };
+
+static inline bool wal_search_has_file_copy(const struct wal_search *search)
+{
+    return search->copy_lsn != 0 && (search->to_lsn == 0 || search->copy_lsn < search->to_lsn);
+}
 
 /* Give it the pages in their order. False if this one has no WAL of `page_lsn`: then the rest of
  * its segment has none either. The layout is that of XLogRecord. */

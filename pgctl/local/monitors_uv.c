@@ -15,10 +15,12 @@
 #include "pgctl/local/monitor/clients_uv.h"
 #include "pgctl/local/monitor/crash_uv.h"
 #include "pgctl/local/monitor/databases_uv.h"
+#include "pgctl/local/monitor/doubt_uv.h"
 #include "pgctl/local/monitor/dynamic_copy_uv.h"
 #include "pgctl/local/monitor/edits_uv.h"
 #include "pgctl/local/monitor/effects_uv.h"
 #include "pgctl/local/monitor/extensions_uv.h"
+#include "pgctl/local/monitor/file_copy_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
@@ -31,6 +33,7 @@
 #include "pgctl/local/monitor/progress_uv.h"
 #include "pgctl/local/monitor/receiver_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
+#include "pgctl/local/monitor/resent_wal_uv.h"
 #include "pgctl/local/monitor/rights_uv.h"
 #include "pgctl/local/monitor/signals_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
@@ -68,6 +71,8 @@ static const struct monitor table[] = {
     {.run = lost_watch, .waits = IN_HASTE | BUSY},
     {.run = high_water_watch},
     {.run = old_copy_watch},
+    {.run = resent_wal_watch},
+    {.run = doubt_watch, .waits = IN_HASTE | BUSY},
     {.run = watch_ask_settings},
     {.run = pause_watch, .forget = pause_forget},
     {.run = sessions_watch, .forget = sessions_forget, .waits = IN_HASTE | LOCKED},
@@ -103,6 +108,7 @@ static const struct monitor table[] = {
     {.moment = MONITOR_EACH_TICK, .run = children_tick, .forget = children_forget},
     {.moment = MONITOR_EACH_TICK, .run = watch_show_replay},
     {.moment = MONITOR_EACH_TICK, .run = missing_watch_start},
+    {.moment = MONITOR_EACH_TICK, .run = file_copy_tick, .every_ms = LOCAL_TICK_MS},
     {.moment = MONITOR_EACH_TICK, .run = probe_tick, .forget = probe_forget},
     {.moment = MONITOR_EACH_TICK, .run = archive_tick},
     {.moment = MONITOR_EACH_TICK, .run = archiver_tick, .forget = archiver_forget},

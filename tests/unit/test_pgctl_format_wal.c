@@ -206,7 +206,7 @@ static bool finds_file_copy(uint32_t at, uint8_t info, uint8_t manager, uint32_t
     assert_false(wal_search_page(&search, wal, 0x2002000)); /* A recycled segment. */
     assert_true(wal_search_page(&search, wal, lsns[0]));
     assert_true(wal_search_page(&search, &wal[8192], lsns[1]));
-    return search.has_file_copy;
+    return wal_search_has_file_copy(&search);
 }
 
 static void test_a_copy_of_a_database_is_found_wherever_its_record_begins(void **state)

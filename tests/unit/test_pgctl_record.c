@@ -18,6 +18,9 @@ static const struct pg_record full = {
     .left_behind = true,
     .free_epoch = UINT64_MAX,
     .promised_lsn = UINT64_MAX,
+    .has_own_signal = true,
+    .doubt = UINT64_MAX,
+    .doubt_id = UINT64_MAX - 1,
 };
 
 static void test_a_record_comes_back_as_it_was(void **state)
@@ -41,6 +44,9 @@ static void test_a_record_comes_back_as_it_was(void **state)
     assert_true(back.left_behind);
     assert_int_equal(back.free_epoch, full.free_epoch);
     assert_int_equal(back.promised_lsn, full.promised_lsn);
+    assert_true(back.has_own_signal);
+    assert_int_equal(back.doubt, full.doubt);
+    assert_int_equal(back.doubt_id, full.doubt_id);
 }
 
 static void test_any_changed_byte_is_noticed(void **state)

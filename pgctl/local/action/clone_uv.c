@@ -48,6 +48,7 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/monitor/doubt_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/check_uv.h"
@@ -281,6 +282,7 @@ static void after_finish(struct local *local, struct job *job)
     local->clone->has_to_restore = false;
     local->clone->needed.bytes = 0;
     local->facts.no_rewind_epoch = 0;
+    doubt_rule_out_snapshot(local);
     log_info(
         "data directory has a new identity, %016" PRIx64 ", with the WAL of epoch %" PRIu64,
         job->record.data_dir_id, job->record.marker_epoch);
@@ -497,7 +499,7 @@ static enum status work_check_copy(struct job *job, struct err *err)
 }
 
 /* The last try counts in any case. Otherwise a source that creates databases all day would never
- * get a replica, although their template most often stays as it is. */
+ * get a replica, although their template most often stays as it is. file_copy_uv.c then warns. */
 static void after_check_copy(struct local *local, struct job *job)
 {
     const char *next = method_at(local, local->attempt + 1);
@@ -507,9 +509,7 @@ static void after_check_copy(struct local *local, struct job *job)
         return;
     }
     if (job->status != STATUS_OK) {
-        log_warning(
-            "this clone may have wrong rows, so run `" WORDS_REINIT "` at a quiet time: %s",
-            job->err.text);
+        log_warning("this clone is kept all the same: %s", job->err.text);
     }
     finish_clone(local);
 }

@@ -16,6 +16,7 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
+#include "pgctl/local/monitor/doubt_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
 
 #define ANSWER_MS    2000
@@ -114,6 +115,7 @@ static void conclude(struct local *local)
     } else if (compare->next != NULL) {
         compare->next(local);
     } else if (compare->found.shares_record || compare->equal_pieces > 0) {
+        doubt_rule_out_snapshot(local);
         local_ok(local);
     } else {
         local_finish(

@@ -71,6 +71,7 @@ static enum status work_record(struct job *job, struct err *err)
     struct record_args *args = job_args(job, sizeof *args);
     const enum status status = files_forget_skipped(&job->files, args->timelines.own, err);
 
+    job->record.has_own_signal = files_has_own_signal(&job->files);
     return status == STATUS_OK ? files_write_record(&job->files, &job->record, err) : status;
 }
 

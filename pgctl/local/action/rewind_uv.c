@@ -651,6 +651,10 @@ static enum status work_finish(struct job *job, struct err *err)
     if (args->fresh) {
         files_look_at(&job->files, &args->look);
         if (args->look.record.data_dir_id != 0 && !args->is_foreign) {
+            if (record->doubt != PG_DOUBT_NONE) { /* A rewind keeps most pages. */
+                args->look.record.doubt = record->doubt;
+                args->look.record.doubt_id = record->doubt_id;
+            }
             *record = args->look.record;
         } else {
             /* The source has no record, or one with the epochs of another cluster. */

@@ -18,6 +18,8 @@ static const struct {
     [TOPIC_ARCHIVE] =
         {.is_logged = true, .at_its_end = "nothing waits in vain for the archive any more"},
     [TOPIC_BACKUP] = {.is_logged = true},
+    [TOPIC_BACKUP_WAL] = {.is_logged = true},
+    [TOPIC_SNAPSHOT] = {.is_logged = true},
     [TOPIC_SLOTS] = {.is_logged = true, .at_its_end = "the logical slots are in order again"},
     [TOPIC_LOCALE] = {.is_logged = true},
     [TOPIC_PROGRAMS] = {.is_logged = true},

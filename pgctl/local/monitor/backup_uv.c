@@ -33,6 +33,7 @@
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/monitor/backup_survey_uv.h"
+#include "pgctl/local/monitor/file_copy_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 
@@ -678,6 +679,9 @@ static void on_done(void *owner, const struct run_result *result)
     if (!run_succeeded(result)) {
         explain(result, why);
     }
+    if (backup->task == TASK_BACKUP) {
+        file_copy_end_backup(local, run_succeeded(result) && !backup->is_stale);
+    }
     if (backup->is_stale) {
         backup->task = TASK_NONE;
     } else if (backup->task == TASK_SURVEY) {
@@ -836,6 +840,7 @@ static void add_task(struct local *local, enum task task, struct text *out)
     backup_add_login(out, &login);
     text_add(out, BACKUP_QUIET);
     if (task == TASK_BACKUP) {
+        file_copy_begin_backup(local);
         add_backup(local, out);
     } else {
         text_addf(out, " %s", task_text(task));

@@ -18,6 +18,7 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/monitor/doubt_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/conf_uv.h"
@@ -176,6 +177,7 @@ void watch_look_done(struct local *local, const struct files_look *look)
     facts->conninfo_set =
         look->conninfo_set || (facts->run == PG_RUN_UP && local->up.memory.conninfo_in_effect);
     local->records->has_record = look->has_record && look->record.data_dir_id != 0;
+    doubt_note_look(local, look);
     local->signal = look->signal;
     local->is_backup = look->is_backup;
     local->is_own_backup = local->is_own_backup && look->is_backup;

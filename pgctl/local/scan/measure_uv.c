@@ -27,9 +27,12 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/monitor/doubt_uv.h"
+#include "pgctl/local/monitor/file_copy_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
+#include "pgctl/local/monitor/resent_wal_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/record_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
@@ -61,6 +64,7 @@ static void finish(struct local *local)
         return;
     }
     measure->running = false;
+    resent_wal_note_end(local);
     local_flush(local);
     if (measured != NULL && local->busy) {
         local->awaits.measured = NULL;
@@ -419,6 +423,8 @@ static void publish_control(struct local *local)
     facts->was_reset = controldata_was_reset(control);
     facts->was_primary = measure_was_primary(local);
     facts->control_end = controldata_end(control);
+    doubt_note_control(local);
+    file_copy_note_control(local);
     if (local->watch_refused) { /* No session tells more. */
         facts->in_recovery = control->state == CONTROL_STATE_IN_ARCHIVE_RECOVERY;
         if (facts->control_end.lsn > facts->position.lsn) {

@@ -91,6 +91,15 @@ void watch_mark_forked(struct local *local, const char *why)
     write_record(local, &record);
 }
 
+void record_note_doubt(struct local *local, enum pg_doubt doubt)
+{
+    struct pg_record record = local->record;
+
+    record.doubt = doubt;
+    record.doubt_id = clock_wall_ms() / 1000;
+    write_record(local, &record);
+}
+
 void watch_renew_id(struct local *local, job_next *next)
 {
     struct job *job = job_new(local, work_write_record, next);

@@ -2,6 +2,8 @@
 
 import contextlib
 import http.client
+import os
+import signal
 import subprocess
 
 import psycopg2
@@ -159,8 +161,28 @@ def test_no_replica_follows_an_old_copy_of_the_primary(lab):
         return False
 
     lab.wait_for(lambda: all(map(has_caught_up, replicas)), "both have what it wrote")
+    assert "old_copy_started" in str(lab.rest(primary, "/cluster")[1]["findings"])
     assert lab.primary() == primary
     lab.patch_config({"postgresql": {"remove_data_directory_on_diverged_timelines": None}})
+
+
+@pytest.mark.long
+def test_a_failover_replaces_a_primary_that_hangs(lab):
+    primary, replica = lab.primary(), lab.replicas()[0]
+    postmaster = lab.nodes[primary].postmaster()
+    children = subprocess.check_output(["pgrep", "-P", str(postmaster)]).split()
+    pids = [postmaster, *map(int, children)]
+    for pid in pids:
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        epoch = lab.epoch()
+        lab.wait_while(lambda: lab.state(replica)["epoch"]["number"] == epoch, 25, "no failover")
+        lab.ctl("failover", "--force", "--candidate", replica)
+        lab.wait_for_another_primary(primary)
+    finally:
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)
 
 
 def test_a_pause_ends_although_the_data_of_the_primary_are_gone(lab):

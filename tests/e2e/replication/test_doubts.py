@@ -1,0 +1,157 @@
+"""A replica that looks healthy and may have wrong rows is named, until it is cloned again."""
+
+import shutil
+import subprocess
+
+import pytest
+
+from lab import POSTGRES_PROGRAMS, Lab, dsn, own_by_postgres
+
+pytestmark = pytest.mark.long
+
+
+def told(lab, code="rows_in_doubt"):
+    """The members with this finding, and its text."""
+    return {one["member"]: one["text"]
+            for one in lab.rest(lab.wait_for_primary(), "/cluster")[1]["findings"]
+            if one["code"] == code}
+
+
+def expect(lab, name, words, code="rows_in_doubt"):
+    lab.wait_for(lambda: words in told(lab, code).get(name, ""), f"{code} of {name}")
+
+
+def rebuild(lab, *names, code="rows_in_doubt"):
+    for name in names:
+        lab.ctl("reinit", name, "--force", "--wait")
+    lab.wait_for(lambda: not told(lab, code), "the end of the finding")
+
+
+def test_a_replaced_standby_signal_is_named_also_after_a_restart(lab):
+    node = lab.node(lab.replicas()[0])
+    lab.stop_daemon(node.name)
+    assert "pgbatonctl failover" in (node.data / "standby.signal").read_text()
+    (node.data / "standby.signal").write_text("")
+    lab.start(node.name)
+    expect(lab, node.name, "standby.signal")
+    lab.stop_daemon(node.name)
+    lab.recover()
+    expect(lab, node.name, "standby.signal")
+    assert list(told(lab)) == [node.name] and not told(lab, "backup_met_file_copy")
+    rebuild(lab, node.name)
+
+
+@pytest.mark.parametrize("moment", ["during", "after"])
+def test_a_copy_of_a_database_counts_only_during_the_backup(lab, moment):
+    """The backup has no WAL, so only its recovery can show that."""
+    primary, node = lab.node(lab.wait_for_primary()), lab.node(lab.replicas()[0])
+    is_old = lab.sql(primary.name, "SHOW server_version_num")[0][0] < "15"
+    create = f"CREATE DATABASE made_{moment}" + ("" if is_old else " STRATEGY file_copy")
+    backup = node.home / f"backup_{moment}"
+    lab.stop_daemon(node.name)
+    session = lab.connect(primary.name)
+    cursor = session.cursor()
+    cursor.execute("SELECT " + ("pg_start_backup('x', true, false)" if is_old
+                                else "pg_backup_start('x', true)"))
+    if moment == "during":
+        lab.sql(primary.name, create)
+
+    def copy():  # A file may vanish meanwhile.
+        shutil.rmtree(backup, ignore_errors=True)
+        return subprocess.call(["cp", "-a", primary.data, backup]) == 0
+
+    lab.wait_for(copy, "a backup")
+    cursor.execute("SELECT labelfile FROM " + ("pg_stop_backup(false, false)" if is_old
+                                               else "pg_backup_stop(false)"))
+    (backup / "backup_label").write_text(cursor.fetchone()[0])
+    own_by_postgres(backup / "backup_label")
+    session.close()
+    subprocess.run("rm -r postmaster.pid pg_replslot/* pg_wal/" + "?" * 24, shell=True, cwd=backup,
+                   check=True)
+    if moment == "after":
+        lab.sql(primary.name, create)
+    shutil.rmtree(node.data)
+    before = node.settings_file.read_text()
+    node.change_settings({"postgresql": {
+        "create_replica_methods": ["copy"],
+        "copy": {"command": f"cp -aT {backup} {node.data}", "no_params": True}}})
+    lab.recover()
+    node.settings_file.write_text(before)
+    lab.ctl("reload", node.name, "--force")
+    lab.wait_for(lambda: lab.try_sql(f"{dsn(node.address)} dbname=made_{moment}", "SELECT 1"), "it")
+    if moment == "during":
+        expect(lab, node.name, "a database was created")
+        rebuild(lab, node.name)
+    lab.wait_while(lambda: not told(lab), 5, "no doubt")
+
+
+def test_a_crashed_primary_is_a_note_only_if_its_wal_could_not_be_compared(lab):
+    old = lab.wait_for_primary()
+    lab.kill_node(old)
+    lab.wait_for_another_primary(old)
+    lab.recover()
+    lab.wait_while(lambda: not told(lab, "wal_not_compared"), 5, "no note")
+
+    old = lab.wait_for_primary()
+    lab.kill_node(old)
+    new = lab.node(lab.wait_for_another_primary(old))
+    switch = "SELECT pg_create_restore_point('x'), pg_walfile_name(pg_switch_wal() - 1)"
+    last = lab.sql(new.name, switch)[0][1]
+    lab.sql(new.name, "CREATE TABLE confirmed ()")
+    lab.wait_for(lambda: not list(new.data.glob("pg_wal/*/*.ready")), "the archive")
+    hidden = [path.rename(new.home / path.name)
+              for path in new.data.glob("pg_wal/" + "?" * 24) if path.name <= last]
+    lab.start(old)
+    lab.wait_for(lambda: "goes on unchecked" in lab.node(old).log.read_text(), "the comparison")
+    for path in hidden:
+        path.rename(new.data / "pg_wal" / path.name)
+    expect(lab, old, "could not be compared", "wal_not_compared")
+    assert not told(lab)
+    rebuild(lab, old, code="wal_not_compared")
+
+
+def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(lab):
+    node, replicas = lab.node(lab.wait_for_primary()), lab.replicas()
+    lab.ctl("pause", "--wait")
+    lab.stop_daemon(node.name)
+    assert "only a running daemon notices" in node.log.read_text()
+
+    def pg_ctl(*words):
+        lab.run_program(node.name, "pg_ctl", "-D", node.data, "-l", node.home / "log", *words)
+
+    pg_ctl("stop")
+    subprocess.run(["cp", "-a", node.data, node.home / "copy"], check=True)
+    pg_ctl("start")
+    lab.sql(node.name, "CREATE TABLE undone AS SELECT generate_series(1, 1000)")
+    ((end,),) = lab.sql(node.name, "SELECT pg_current_wal_flush_lsn() - '0/0'")
+    lab.wait_for(lambda: all(lab.rest(name, "/patroni")[1]["xlog"]["replayed_location"] >= end
+                             for name in replicas), "their daemons have seen this WAL")
+    pg_ctl("stop", "-m", "immediate")
+    shutil.rmtree(node.data)
+    (node.home / "copy").rename(node.data)
+    single = lab.start_by_hand(
+        node.name, "sh", "-c", 'echo "$0" | "$@"',
+        "CREATE TABLE instead AS SELECT generate_series(1, 10000)",
+        POSTGRES_PROGRAMS / "postgres", "--single", "-D", node.data, "--synchronous_commit=local",
+        "--exit_on_error=on", "postgres")
+    assert single.wait() == 0
+    pg_ctl("start")
+    lab.start(node.name)
+    for name in replicas:
+        expect(lab, name, "has sent other WAL")
+    lab.ctl("resume", "--wait")
+    rebuild(lab, *replicas)
+
+
+def test_a_copy_of_a_database_during_a_scheduled_backup_is_a_note():
+    with Lab() as lab:
+        for node in lab.nodes.values():
+            (node.home / "hang").write_text("archive-push")
+        lab.start()
+        lab.wait_until_healthy()
+        node = lab.node(lab.primary())
+        lab.wait_for(lambda: "pgBackRest begins" in node.log.read_text(), "the backup")
+        is_old = lab.sql(node.name, "SHOW server_version_num")[0][0] < "15"
+        lab.sql(node.name, "CREATE DATABASE made" + ("" if is_old else " STRATEGY file_copy"))
+        (node.home / "hang").unlink()
+        expect(lab, node.name, "during the backup", "backup_met_file_copy")
