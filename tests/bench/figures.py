@@ -107,11 +107,13 @@ def requests_per_second(cluster, request):
     method, path = request.split()
     script = cluster.dir / f"{method}.lua"
     script.write_text(WRK_SCRIPT % method)
+    # A cluster with TLS answers only its health checks without it.
+    scheme = "https" if cluster.tls and path in ("/cluster", "/metrics") else "http"
     process = cluster.net.popen(
         "client",
         [
             *("wrk", "-t1", f"-c{WRK_CONNECTIONS}", f"-d{WRK_SECONDS}s", "-s", str(script)),
-            f"http://{node.address}:{lab.REST_PORT}{path}",
+            f"{scheme}://{node.address}:{lab.REST_PORT}{path}",
         ],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
     )
