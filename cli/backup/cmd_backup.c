@@ -1,6 +1,7 @@
 /* Each verb runs on a node, because only there pgBackRest has its file and its repository. */
 #include <stdio.h>
 
+#include "base/clock_sys.h"
 #include "base/name.h"
 #include "cli/backup/job.h"
 #include "cli/cmd.h"
@@ -68,6 +69,7 @@ static bool is_full_broken(const struct repository *repository)
 static int back_up(struct backup_job *job, bool is_full)
 {
     const struct conf_backup *backup = &job->repository.backup;
+    const uint64_t begun_wall_ms = clock_wall_ms();
     char line[2 * BACKUP_COMMAND_SIZE];
     struct text text;
     struct err err;
@@ -92,6 +94,7 @@ static int back_up(struct backup_job *job, bool is_full)
         return ctl_error("pgBackRest has made no backup. If the primary was stopped or changed "
                          "meanwhile, run this command again on the present one");
     }
+    promise_warn_of_copies(job, begun_wall_ms);
     (void)printf("Success: the backup is in the stanza %s\n", backup->stanza);
     return CTL_OK;
 }

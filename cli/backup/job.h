@@ -56,6 +56,10 @@ MUST_CHECK enum status promise_check_owner(const struct backup_job *job, struct 
 MUST_CHECK enum status promise_add_maker(
     const struct backup_job *job, struct text *out, struct err *err);
 
+/* After a backup: warns if a database got a new directory meanwhile. Replay would copy its
+ * template as the backup has it, with later changes. */
+void promise_warn_of_copies(const struct backup_job *job, uint64_t since_wall_ms);
+
 /* Prints the windows that the primary has found. Returns an exit status. */
 int promise_show(struct ctl *ctl);
 

@@ -1,8 +1,10 @@
 #include "cli/backup/job.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
@@ -235,4 +237,35 @@ int promise_verify(const struct backup_job *job)
         return ctl_fail(&err);
     }
     return conclude(job->ctl, &found.verified);
+}
+
+void promise_warn_of_copies(const struct backup_job *job, uint64_t since_wall_ms)
+{
+    char pattern[DIRS_PATH_SIZE + 64];
+    bool has_new = false;
+    glob_t found;
+
+    /* PostgreSQL writes this file only when it makes the directory of a database. */
+    text_print(
+        pattern, sizeof pattern, "%s/{base,pg_tblspc/*/*}/*/PG_VERSION",
+        job->node.postgresql.data_dir);
+    if (glob(pattern, GLOB_BRACE | GLOB_NOSORT, NULL, &found) != 0) {
+        (void)printf("Warning: it is not known whether a database was copied during this backup\n");
+        return;
+    }
+    for (size_t i = 0; i < found.gl_pathc && !has_new; i++) {
+        struct stat info;
+
+        has_new =
+            stat(found.gl_pathv[i], &info) == 0 &&
+            (uint64_t)(info.st_mtim.tv_sec * 1000 + info.st_mtim.tv_nsec / 1000000) > since_wall_ms;
+    }
+    globfree(&found);
+    if (has_new) {
+        (void)printf(
+            "Warning: a database was created or moved during this backup. Unless it was created "
+            "with the strategy wal_log, the default since PostgreSQL 15, a restore from this "
+            "backup "
+            "may give it wrong rows, so make another one\n");
+    }
 }

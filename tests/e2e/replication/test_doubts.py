@@ -1,5 +1,6 @@
 """A replica that looks healthy and may have wrong rows is named, until it is cloned again."""
 
+import concurrent.futures
 import shutil
 import subprocess
 
@@ -95,7 +96,7 @@ def test_a_crashed_primary_is_a_note_only_if_its_wal_could_not_be_compared(lab):
     old = lab.wait_for_primary()
     lab.kill_node(old)
     new = lab.node(lab.wait_for_another_primary(old))
-    switch = "SELECT pg_create_restore_point('x'), pg_walfile_name(pg_switch_wal() - 1)"
+    switch = "SELECT pg_create_restore_point('x'), pg_walfile_name(pg_switch_wal())"
     last = lab.sql(new.name, switch)[0][1]
     lab.sql(new.name, "CREATE TABLE confirmed ()")
     lab.wait_for(lambda: not list(new.data.glob("pg_wal/*/*.ready")), "the archive")
@@ -143,7 +144,7 @@ def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(l
     rebuild(lab, *replicas)
 
 
-def test_a_copy_of_a_database_during_a_scheduled_backup_is_a_note():
+def test_a_copy_of_a_database_during_a_backup_is_named():
     with Lab() as lab:
         for node in lab.nodes.values():
             (node.home / "hang").write_text("archive-push")
@@ -155,3 +156,18 @@ def test_a_copy_of_a_database_during_a_scheduled_backup_is_a_note():
         lab.sql(node.name, "CREATE DATABASE made" + ("" if is_old else " STRATEGY file_copy"))
         (node.home / "hang").unlink()
         expect(lab, node.name, "during the backup", "backup_met_file_copy")
+
+        def back_up():  # The daemon holds the lock of pgBackRest for a moment after its own backup.
+            said = lab.ctl("backup", "now", on=node.name, check=False).stdout
+            return "Success" in said and said
+
+        assert "Warning" not in lab.wait_for(back_up, "a backup by hand")
+        log = node.home / "demo-backup.log"
+        log.unlink()
+        (node.home / "hang").write_text("archive-push")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            said = pool.submit(lab.wait_for, back_up, "another one")
+            lab.wait_for(lambda: log.exists() and "backup start archive" in log.read_text(), "it")
+            lab.sql(node.name, "CREATE DATABASE later")
+            (node.home / "hang").unlink()
+            assert "a database was created" in said.result()
