@@ -334,7 +334,8 @@ static enum status check_last_wal(
     if (status == STATUS_OK) {
         (void)printf(
             "WAL last arrived in the stanza %s at %s. The new cluster takes this stanza over, so "
-            "no node of the old one may run again.\n",
+            "no node of the old one may run again. The new cluster gets the configuration that the "
+            "backup has, so repeat any later change, such as one of pg_hba.\n",
             repository->backup.stanza, time);
     }
     return status;

@@ -60,7 +60,7 @@ nav:
           - docs/notifications.md
           - docs/why.md
           - docs/logs.md
-      - Back up and repair:
+      - Back up and restore:
           - docs/backup.md
           - docs/backup-s3.md
           - Restore: docs/restore.md
@@ -70,6 +70,7 @@ nav:
           - docs/backup-replicas.md
           - docs/backup-archive.md
           - docs/backup-tools.md
+      - Troubleshoot:
           - docs/troubleshooting.md
           - docs/failover.md
           - docs/recover.md
