@@ -48,6 +48,23 @@ enum status cluster_post(
     return send_request(ctl, member, &request, NULL, err);
 }
 
+enum status cluster_reinit(struct ctl *ctl, const struct node *member, struct err *err)
+{
+    struct await await = await_begin(NULL, PAUSE_MS, POLL_MS);
+    struct node *body = tree_map(&ctl->tree);
+    const struct ctl_request request = {
+        .method = "POST", .path = "/reinitialize", .body = body, .timeout_ms = CTL_ACTION_MS};
+    enum status status;
+    long code = 0;
+
+    ctl_put_true(ctl, body, "force");
+    ctl_put_true(ctl, body, "from_leader");
+    do {
+        status = send_request(ctl, member, &request, &code, err);
+    } while (code == 503 && await_more(&await));
+    return status;
+}
+
 struct ctl_request cluster_patch_request(const struct node *patch, const char *etag)
 {
     return (struct ctl_request){

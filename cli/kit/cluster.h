@@ -16,6 +16,10 @@ MUST_CHECK enum status cluster_post(
     struct ctl *ctl, const struct node *member, const char *path, const struct node *body,
     uint64_t timeout_ms, struct err *err);
 
+/* Lets this member copy the primary anew. A member that has not yet heard that the primary serves
+ * refuses, so this asks again for some seconds. */
+MUST_CHECK enum status cluster_reinit(struct ctl *ctl, const struct node *member, struct err *err);
+
 /* Fills the empty map `patch`, in view of the newest configuration. */
 typedef enum status cluster_editor(
     struct ctl *ctl, const struct node *config, struct node *patch, void *context, struct err *err);

@@ -471,15 +471,15 @@ static bool copy_replicas(const struct restore *restore)
 {
     const struct node *members = tree_child(ask(restore, "/cluster"), "members");
     const struct node *state = ask(restore, "/state");
-    struct node *body = tree_map(&restore->ctl->tree);
     bool are_asked = members != NULL;
+    struct err err;
 
-    ctl_put_true(restore->ctl, body, "force");
-    ctl_put_true(restore->ctl, body, "from_leader");
     for (const struct node *at = are_asked ? members->first : NULL; at != NULL; at = at->next) {
         if (is_behind(restore, state, at) && !is_copied(at) &&
-            !text_equal(member_field(at, "name"), own_name(restore))) {
-            are_asked &= post(restore, at, "/reinitialize", body, CTL_ACTION_MS) == CTL_OK;
+            !text_equal(member_field(at, "name"), own_name(restore)) &&
+            cluster_reinit(restore->ctl, at, &err) != STATUS_OK) {
+            (void)ctl_fail(&err);
+            are_asked = false;
         }
     }
     return are_asked;

@@ -4,8 +4,10 @@ import datetime
 import re
 import subprocess
 
-from lab import PATIENCE, Lab
-from test_restore import restore
+import pytest
+
+from lab import PATIENCE, RAFT_PORT, Lab
+from test_restore import await_story, begin, restore, write
 from test_restore_exact import copy_of, damaged, now, start_story
 
 
@@ -47,3 +49,22 @@ def test_a_late_yes_leaves_another_restore_alone():
         restore(lab, "n1", *words, "--force", status=1, env=["PGBATONCTL_KILL_AT=after:start"])
         assert "--undo first finishes the restore" in restore(lab, "n1", "--undo", "--check")
         restore(lab, "n1", *words, "--force")
+
+
+@pytest.mark.long
+def test_a_replica_that_hears_late_of_the_restored_primary_is_copied_too():
+    with Lab(dcs={"ttl": 30}) as lab:
+        start_story(lab)
+        primary, late = lab.primary(), lab.replicas()[0]
+        words = ("--to", write(lab, 1), "--force")
+        write(lab, 2)
+        restore(lab, primary, *words, status=1, env=["PGBATONCTL_KILL_AT=after:exchange"])
+        lab.net.cut_port(late, primary, RAFT_PORT)
+        lab.net.cut_port(primary, late, RAFT_PORT)
+        process = begin(lab, primary, *words)
+        assert any("The primary serves" in line for line in process.stdout)
+        lab.wait_while(lambda: process.poll() is None, 1, "it waits for that replica")
+        lab.net.heal()
+        said = process.communicate(timeout=PATIENCE)[0]
+        assert process.returncode == 0, said
+        await_story(lab, [1])
