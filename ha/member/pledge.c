@@ -7,7 +7,8 @@
 #include "ha/member/member.h"
 
 /* A change of primary takes seconds. Only if nobody takes over, a backup is what is left. */
-#define NO_PRIMARY_MS 10000
+#define NO_PRIMARY_MS   10000
+#define FIRST_STATUS_MS 3000 /* A node that has just joined has heard all others by then. */
 
 /* A directory fresh from initdb: its end is known without starting it, and it is to be started
  * as a primary, on its first timeline. */
@@ -29,8 +30,9 @@ static bool is_no_standby(const struct ha *ha)
 }
 
 /* A single server comes to pgbaton. A start as a standby would empty its unlogged tables, and there
- * is no replica that a new timeline would protect. */
-static bool is_the_only_one(const struct ha *ha)
+ * is no replica that a new timeline would protect. With `if_silent`, a member that has not told
+ * of its data counts as empty. */
+static bool is_the_only_one(const struct ha *ha, bool if_silent)
 {
     const struct pg_facts *facts = &ha->facts;
 
@@ -43,9 +45,11 @@ static bool is_the_only_one(const struct ha *ha)
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const uint64_t node = ha->raft.members[i].id;
         const struct ha_status *status = ha_fresh_status(ha, node);
+        const bool is_silent = status == NULL || status->data == PG_DATA_UNKNOWN;
+        const bool is_empty =
+            status != NULL && (status->member.witness || status->data == PG_DATA_EMPTY);
 
-        if (node != ha->self &&
-            (status == NULL || !(status->member.witness || status->data == PG_DATA_EMPTY))) {
+        if (node != ha->self && !is_empty && !(is_silent && if_silent)) {
             return false;
         }
     }
@@ -140,8 +144,12 @@ static void pledge(struct ha *ha)
         datadir_has(ha, FLAWS_FOREIGN_WAL) || !action_may_start(ha)) {
         return;
     }
-    if (is_fresh(ha) || is_no_standby(ha) || is_the_only_one(ha) || was_shut_down_last(ha)) {
+    if (is_fresh(ha) || is_no_standby(ha) || is_the_only_one(ha, false) || was_shut_down_last(ha)) {
         pledge_with(ha, facts->wal_end.lsn != 0 ? facts->wal_end : facts->control_end);
+        return;
+    }
+    if (is_the_only_one(ha, true) &&
+        time_since(ha->now_ms, ha->log.phase_since_ms) < FIRST_STATUS_MS) {
         return;
     }
     switch (facts->run) {

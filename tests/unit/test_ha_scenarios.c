@@ -3660,6 +3660,21 @@ static void test_existing_data_that_were_reset_are_chosen_only_without_replicas(
     }
 }
 
+static void test_a_single_server_waits_a_moment_for_a_member_that_it_has_not_heard(void **state)
+{
+    (void)state;
+    lab = lab_new(3);
+    has_data(2, 1, PAGES(9), true);
+    lab_node(lab, 2)->parted = 1U << 3;
+    for (uint32_t i = 0; i < 200 && lab_cluster(lab)->phase == CLUSTER_NONE; i++) {
+        lab_run(lab, 100);
+    }
+    lab_run(lab, 500);
+    lab_node(lab, 2)->parted = 0;
+    lab_until(lab, lab_somebody_serves, 20000);
+    assert_int_equal(lab_cluster(lab)->last.served_at.timeline, 1);
+}
+
 /* A promotion would empty its unlogged tables. But a node that is not heard may be its replica. */
 static void test_a_single_server_that_was_shut_down_goes_on_as_it_is(void **state)
 {
@@ -4374,6 +4389,7 @@ int main(void)
         TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary),
         TEST(test_existing_data_that_were_reset_are_chosen_only_without_replicas),
         TEST(test_a_single_server_that_was_shut_down_goes_on_as_it_is),
+        TEST(test_a_single_server_waits_a_moment_for_a_member_that_it_has_not_heard),
         TEST(test_no_new_cluster_is_made_beside_forked_data),
         TEST(test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over),
         TEST(test_an_operator_may_go_on_with_forked_data),
