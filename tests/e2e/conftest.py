@@ -6,7 +6,6 @@ import signal
 import socket
 import subprocess
 import sys
-import threading
 
 import pytest
 
@@ -37,13 +36,20 @@ def pytest_collection_modifyitems(items):
             item.add_marker(pytest.mark.skip(reason=f"only for a bare cluster: {mark.args[0]}"))
 
 
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_setupnodes(config):
+    """With -v, this reporter asks each worker for its version. If the main thread of the worker is
+    still busy with that, the tests get another thread, in which the lab cannot handle signals.
+    """
+    if config.option.verbose > 0:
+        config.pluginmanager.set_blocked("terminaldistreporter")
+
+
 def pytest_sessionstart():
-    # `timeout` ends us with SIGTERM: fixtures must still be torn down. On a busy machine a worker
-    # of xdist may run in another thread, where no handler can be set.
-    if threading.current_thread() is threading.main_thread():
-        signal.signal(signal.SIGTERM, lambda *_: pytest.exit("terminated"))
-        # A background job ignores Ctrl-C, and the commands that tests interrupt would inherit that.
-        signal.signal(signal.SIGINT, signal.default_int_handler)
+    # `timeout` ends us with SIGTERM: fixtures must still be torn down.
+    signal.signal(signal.SIGTERM, lambda *_: pytest.exit("terminated"))
+    # A background job ignores Ctrl-C, and the commands that tests interrupt would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 @pytest.fixture(scope="module")
