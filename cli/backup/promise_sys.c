@@ -1,10 +1,8 @@
 #include "cli/backup/job.h"
 
-#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
@@ -14,6 +12,7 @@
 #include "cli/kit/await.h"
 #include "cli/kit/dirs_sys.h"
 #include "cli/kit/run_sys.h"
+#include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "cli/output/outlook.h"
 #include "conf/backup.h"
@@ -241,31 +240,17 @@ int promise_verify(const struct backup_job *job)
 
 void promise_warn_of_copies(const struct backup_job *job, uint64_t since_wall_ms)
 {
-    char pattern[DIRS_PATH_SIZE + 64];
-    bool has_new = false;
-    glob_t found;
+    char bytes[32];
+    struct text oids;
 
-    /* PostgreSQL writes this file only when it makes the directory of a database. */
-    text_print(
-        pattern, sizeof pattern, "%s/{base,pg_tblspc/*/*}/*/PG_VERSION",
-        job->node.postgresql.data_dir);
-    if (glob(pattern, GLOB_BRACE | GLOB_NOSORT, NULL, &found) != 0) {
+    text_init(&oids, bytes, sizeof bytes);
+    if (!server_list_new_databases(
+            job->node.postgresql.data_dir, since_wall_ms, UINT64_MAX, &oids)) {
         (void)printf("Warning: it is not known whether a database was copied during this backup\n");
-        return;
-    }
-    for (size_t i = 0; i < found.gl_pathc && !has_new; i++) {
-        struct stat info;
-
-        has_new =
-            stat(found.gl_pathv[i], &info) == 0 &&
-            (uint64_t)(info.st_mtim.tv_sec * 1000 + info.st_mtim.tv_nsec / 1000000) > since_wall_ms;
-    }
-    globfree(&found);
-    if (has_new) {
+    } else if (bytes[0] != '\0') {
         (void)printf(
             "Warning: a database was created or moved during this backup. Unless it was created "
             "with the strategy wal_log, the default since PostgreSQL 15, a restore from this "
-            "backup "
-            "may give it wrong rows, so make another one\n");
+            "backup may give it wrong rows, so make another one\n");
     }
 }

@@ -1,9 +1,11 @@
 #include "cli/kit/server_sys.h"
 
+#include <glob.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
@@ -36,6 +38,39 @@ uint32_t server_read_version(const char *dir)
                    STATUS_OK
                ? (uint32_t)strtoul(version, NULL, 10)
                : 0;
+}
+
+bool server_list_new_databases(
+    const char *dir, uint64_t since_wall_ms, uint64_t until_wall_ms, struct text *oids)
+{
+    char bytes[2 * DIRS_PATH_SIZE + 64];
+    struct text pattern;
+    glob_t found;
+
+    text_init(&pattern, bytes, sizeof bytes);
+    for (const char *at = dir; *at != '\0'; at++) {
+        text_addf(&pattern, "%s%c", strchr("*?[{\\", *at) != NULL ? "\\" : "", *at);
+    }
+    /* PostgreSQL writes this file only when it makes the directory of a database. */
+    text_add(&pattern, "/{base,pg_tblspc/*/*}/*/PG_VERSION");
+    if (glob(bytes, GLOB_BRACE, NULL, &found) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        char *path = found.gl_pathv[i];
+        struct stat info;
+        const uint64_t wall_ms =
+            stat(path, &info) == 0
+                ? (uint64_t)(info.st_mtim.tv_sec * 1000 + info.st_mtim.tv_nsec / 1000000)
+                : 0;
+
+        if (wall_ms > since_wall_ms && wall_ms <= until_wall_ms) {
+            *strrchr(path, '/') = '\0';
+            text_addf(oids, " %s", strrchr(path, '/') + 1);
+        }
+    }
+    globfree(&found);
+    return true;
 }
 
 enum status server_read_pid(const char *dir, struct postmaster *postmaster, struct err *err)

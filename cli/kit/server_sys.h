@@ -7,6 +7,7 @@
 #ifndef PGBATON_CLI_KIT_SERVER_SYS_H
 #define PGBATON_CLI_KIT_SERVER_SYS_H
 
+#include "base/text.h"
 #include "cli/kit/query_pq.h"
 #include "conf/conf.h"
 #include "pgctl/format/controldata.h"
@@ -14,6 +15,11 @@
 
 /* The major version of a data directory; 0 if there is none. */
 uint32_t server_read_version(const char *dir);
+
+/* Adds " OID" for each database that was created or moved between these times. False if the
+ * directories cannot be listed. */
+MUST_CHECK bool server_list_new_databases(
+    const char *dir, uint64_t since_wall_ms, uint64_t until_wall_ms, struct text *oids);
 
 /* What postmaster.pid says. A text is "" if the server has not written it, or has no such thing. */
 struct postmaster {

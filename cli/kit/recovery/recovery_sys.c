@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/kit/await.h"
@@ -24,6 +25,7 @@
 #define POLL_MS      20
 #define STOP_SECONDS 3600
 #define LAST_BYTES   ((uint64_t)64 << 20) /* Of a volume stay free for the primary. */
+#define TICK_MS      10                   /* The time of a file may be this much too early. */
 #define LOG_NAME     "restore.log"
 
 #define KEPT ".of-backup"
@@ -35,6 +37,7 @@ static const char *const config_files[] = {
 #define LOG_TOO_SHORT   "recovery ended before configured recovery target was reached"
 #define LOG_LAST_COMMIT "last completed transaction was at log time "
 #define LOG_NO_START    "could not locate required checkpoint record"
+#define LOG_CONSISTENT  "consistent recovery state reached"
 #define LOG_NO_END      "WAL ends before "
 
 /* --- The configuration --- */
@@ -191,19 +194,51 @@ static const char *read_log(const struct recovery *recovery, const char *lines)
     return output;
 }
 
-/* 0 if the recovery has replayed no commit. */
-static uint64_t find_last_commit_us(const struct recovery *recovery)
+/* Reads a time of the log, which ends before one of the characters `ends`. 0 if there is none. */
+static uint64_t parse_time_us(const char *at, const char *ends)
 {
-    const char *at = strstr(read_log(recovery, "200"), LOG_LAST_COMMIT);
     char time[WHEN_SIZE];
     struct when when;
     uint64_t wall_ms;
 
-    at = at == NULL ? "" : at + strlen(LOG_LAST_COMMIT);
-    (void)snprintf(time, WHEN_SIZE, "%.*s", (int)strcspn(at, "\n"), at);
+    (void)snprintf(time, WHEN_SIZE, "%.*s", (int)strcspn(at, ends), at);
     return when_parse(time, &when) && when.has_zone && when_to_wall_ms(&when, &wall_ms)
                ? wall_ms * 1000 + (uint64_t)when.microsecond % 1000
                : 0;
+}
+
+/* 0 if the recovery has replayed no commit. */
+static uint64_t find_last_commit_us(const struct recovery *recovery)
+{
+    const char *at = strstr(read_log(recovery, "200"), LOG_LAST_COMMIT);
+
+    return at == NULL ? 0 : parse_time_us(at + strlen(LOG_LAST_COMMIT), "\n");
+}
+
+/* Until the data are consistent, a template may have changes from later in the backup. A database
+ * that replay copies from it gets them too. */
+static void warn_of_copies(const struct recovery *recovery, uint64_t begun_wall_ms)
+{
+    const char *const words[] = {
+        "grep", "-am1", LOG_CONSISTENT, recovery_path(recovery, LOG_NAME), NULL};
+    static char bytes[OUTPUT_SIZE];
+    const uint64_t consistent_us =
+        run_program(words, bytes, sizeof bytes) == 0 ? parse_time_us(bytes, "[") : 0;
+    struct text oids;
+
+    text_init(&oids, bytes, sizeof bytes);
+    if (consistent_us == 0 ||
+        !server_list_new_databases(
+            recovery->dir, begun_wall_ms, consistent_us / 1000 - TICK_MS, &oids)) {
+        (void)printf("Warning: it is not known whether a database was copied during the backup\n");
+    } else if (bytes[0] != '\0') {
+        (void)printf(
+            "Warning: a database was created or moved during the backup %s, so check its rows "
+            "(OID%s in pg_database). They are right if it was created with the strategy wal_log, "
+            "the default since PostgreSQL 15, or from a template that nobody changed. If they are "
+            "wrong, restore to a time before the end of this backup, or after the next one\n",
+            recovery->plan.label, bytes);
+    }
 }
 
 static bool has_logged(const struct recovery *recovery, const char *words)
@@ -347,12 +382,17 @@ static enum status fetch_a_whole_backup(struct recovery *recovery, struct err *e
  * or with the stop for a restore, the server starts again without a target. */
 static enum status replay_to_target(struct recovery *recovery, struct err *err)
 {
+    const uint64_t begun_wall_ms = clock_wall_ms();
     struct recovery to_end = *recovery;
     enum status status = recovery_replay(recovery, err);
+    const bool is_short = status != STATUS_OK && has_logged(recovery, LOG_TOO_SHORT);
     const uint64_t commit_us = find_last_commit_us(recovery);
     char time[WHEN_SIZE];
 
-    if (status != STATUS_OK && has_logged(recovery, LOG_TOO_SHORT)) {
+    if (status == STATUS_OK || is_short) {
+        warn_of_copies(recovery, begun_wall_ms);
+    }
+    if (is_short) {
         to_end.target.kind = RECOVERY_LATEST;
         status = scan_judge_end(recovery, commit_us, err);
         if (status != STATUS_OK && recovery->plan.closing_lsn != 0) {

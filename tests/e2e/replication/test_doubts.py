@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from lab import POSTGRES_PROGRAMS, Lab, dsn, own_by_postgres
+from test_restore_exact import copy_of
 
 pytestmark = pytest.mark.long
 
@@ -111,7 +112,10 @@ def test_a_crashed_primary_is_a_note_only_if_its_wal_could_not_be_compared(lab):
     rebuild(lab, old, code="wal_not_compared")
 
 
-def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(lab):
+@pytest.mark.parametrize("switches", [False, True], ids=["within_a_segment", "at_its_end"])
+def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(lab, switches):
+    """At the end of a segment they get no WAL a second time, and the next record does not fit."""
+    switch = "; SELECT pg_switch_wal()" if switches else ""
     node, replicas = lab.node(lab.wait_for_primary()), lab.replicas()
     lab.ctl("pause", "--wait")
     lab.stop_daemon(node.name)
@@ -124,6 +128,7 @@ def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(l
     subprocess.run(["cp", "-a", node.data, node.home / "copy"], check=True)
     pg_ctl("start")
     lab.sql(node.name, "CREATE TABLE undone AS SELECT generate_series(1, 1000)")
+    lab.sql(node.name, "SELECT" + switch)
     ((end,),) = lab.sql(node.name, "SELECT pg_current_wal_flush_lsn() - '0/0'")
     lab.wait_for(lambda: all(lab.rest(name, "/patroni")[1]["xlog"]["replayed_location"] >= end
                              for name in replicas), "their daemons have seen this WAL")
@@ -132,14 +137,18 @@ def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(l
     (node.home / "copy").rename(node.data)
     single = lab.start_by_hand(
         node.name, "sh", "-c", 'echo "$0" | "$@"',
-        "CREATE TABLE instead AS SELECT generate_series(1, 10000)",
+        "CREATE TABLE instead AS SELECT generate_series(1, 10000)" + switch,
         POSTGRES_PROGRAMS / "postgres", "--single", "-D", node.data, "--synchronous_commit=local",
         "--exit_on_error=on", "postgres")
     assert single.wait() == 0
     pg_ctl("start")
     lab.start(node.name)
     for name in replicas:
-        expect(lab, name, "has sent other WAL")
+        if switches:
+            lab.wait_for(lambda: "cannot replay WAL" in lab.members()[name].get("problem", ""),
+                         f"the problem of {name}")
+        else:
+            expect(lab, name, "has sent other WAL")
     lab.ctl("resume", "--wait")
     rebuild(lab, *replicas)
 
@@ -151,23 +160,32 @@ def test_a_copy_of_a_database_during_a_backup_is_named():
         lab.start()
         lab.wait_until_healthy()
         node = lab.node(lab.primary())
-        lab.wait_for(lambda: "pgBackRest begins" in node.log.read_text(), "the backup")
+        log = node.home / "demo-backup.log"
+
+        def has_begun():
+            return log.exists() and "backup start archive" in log.read_text()
+
+        lab.wait_for(has_begun, "the backup")
         is_old = lab.sql(node.name, "SHOW server_version_num")[0][0] < "15"
         lab.sql(node.name, "CREATE DATABASE made" + ("" if is_old else " STRATEGY file_copy"))
         (node.home / "hang").unlink()
         expect(lab, node.name, "during the backup", "backup_met_file_copy")
+        lab.sql(node.name, "CREATE DATABASE harmless")
+        said, (made, _) = copy_of(lab, "latest", name=node.name, query=(
+            "SELECT oid FROM pg_database WHERE datname IN ('made', 'harmless') ORDER BY oid"))
+        assert f"check its rows (OID {made} in" in said, said
 
         def back_up():  # The daemon holds the lock of pgBackRest for a moment after its own backup.
             said = lab.ctl("backup", "now", on=node.name, check=False).stdout
             return "Success" in said and said
 
         assert "Warning" not in lab.wait_for(back_up, "a backup by hand")
-        log = node.home / "demo-backup.log"
+        assert "Warning" not in copy_of(lab, "latest", name=node.name, query="SELECT 1")[0]
         log.unlink()
         (node.home / "hang").write_text("archive-push")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             said = pool.submit(lab.wait_for, back_up, "another one")
-            lab.wait_for(lambda: log.exists() and "backup start archive" in log.read_text(), "it")
+            lab.wait_for(has_begun, "that backup")
             lab.sql(node.name, "CREATE DATABASE later")
             (node.home / "hang").unlink()
             assert "a database was created" in said.result()
