@@ -100,6 +100,10 @@ def test_a_primary_that_is_back_in_time_with_the_most_wal_neither_goes_on_nor_pa
     with Lab(dcs={"ttl": 60}) as lab:
         lab.start()
         lab.wait_until_healthy()
+        # With WAL that waits for the archive, the node would compare before any successor does.
+        lab.wait_for(lab.repository.backups, "the first backup")
+        data = lab.node(lab.primary()).data
+        lab.wait_for(lambda: not list(data.glob("pg_wal/*/*.ready")), "the archive")
         node = take_snapshot_and_go_on(lab)
         replica = lab.replicas()[0]
         lab.wait_until_replicated()
