@@ -72,10 +72,16 @@ void doubt_watch(struct local *local)
         record_note_doubt(local, doubts->raised);
         doubts->raised = PG_DOUBT_NONE;
     }
-    doubts->crash_epoch = local->facts.writable ? 0 : doubts->crash_epoch;
-    if (local->facts.writable || time_since(clock_boot_ms(), doubts->crash_ms) >= NOTE_MS) {
+    if (local->facts.writable && doubts->crash_epoch != 0) {
+        /* If no other node can have served meanwhile, the replicas notice a snapshot. */
+        if (local->facts.guard_epoch <= doubts->crash_epoch + 1) {
+            doubt_rule_out_snapshot(local);
+        }
+        doubts->crash_epoch = 0;
+    }
+    if (time_since(clock_boot_ms(), doubts->crash_ms) >= NOTE_MS) {
         doubt_rule_out_snapshot(local);
-    } else if (doubts->crash_ms != 0 && pg_is_streaming(&local->facts)) {
+    } else if (doubts->crash_ms != 0 && (pg_is_streaming(&local->facts) || local->facts.writable)) {
         (void)problem_set(local, FINDING_WAL_NOT_COMPARED);
     }
 }

@@ -17,8 +17,8 @@ void doubt_watch(struct local *local);
 /* Raises a doubt if somebody has replaced the standby.signal of a replica. */
 void doubt_note_look(struct local *local, const struct files_look *look);
 
-/* A primary that has crashed may have returned to a snapshot (rule 45). If it streams again before
- * doubt_rule_out_snapshot() was called, that is a note. */
+/* A primary that has crashed may have returned to a snapshot (rule 45). That is a note if it
+ * streams, or takes over from a successor, before doubt_rule_out_snapshot() was called. */
 void doubt_note_control(struct local *local);
 void doubt_rule_out_snapshot(struct local *local);
 

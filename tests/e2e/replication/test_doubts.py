@@ -112,6 +112,24 @@ def test_a_crashed_primary_is_a_note_only_if_its_wal_could_not_be_compared(lab):
     rebuild(lab, old, code="wal_not_compared")
 
 
+def test_that_note_stays_if_the_node_takes_over_from_its_successor(lab):
+    old = lab.wait_for_primary()
+    lab.kill_node(old)
+    new = lab.wait_for_another_primary(old)
+    (third,) = set(lab.nodes) - {old, new}
+    lab.kill_node(third)
+    lab.kill_node(new)
+    shutil.rmtree(lab.node(third).data)
+    lab.start(third)
+    lab.start(old)
+    lab.wait_for(lambda: lab.primary() == old or lab.ctl(
+        "failover", "--candidate", old, "--force", on=old, check=False).returncode == 0, "old")
+    expect(lab, old, "could not be compared", "wal_not_compared")
+    lab.recover()
+    lab.ctl("switchover", "--candidate", third, "--force")
+    rebuild(lab, old, new, code="wal_not_compared")
+
+
 @pytest.mark.parametrize("switches", [False, True], ids=["within_a_segment", "at_its_end"])
 def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(lab, switches):
     """At the end of a segment they get no WAL a second time, and the next record does not fit."""
