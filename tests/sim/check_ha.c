@@ -926,7 +926,6 @@ void check_writable(struct sim_node *node, uint64_t epoch)
             continue;
         }
         if (sim_place(commit.epoch) < given_up_place || commit.rotten ||
-            sim_snapshot_hides_loss(node, commit) ||
             (commit.bypassed && !was_heard_of(proposal, commit))) {
             given_up++;
             continue;

@@ -46,23 +46,6 @@ static void return_to_snapshot(struct sim_node *node, const struct sim_node *suc
     node->returned_epoch = cluster->epoch;
 }
 
-bool sim_snapshot_hides_loss(const struct sim_node *node, struct sim_commit commit)
-{
-    if (node->returned_dir_id == 0 || node->returned_dir_id != node->pg.record.data_dir_id ||
-        commit.epoch != node->pg.record.marker_epoch ||
-        commit.at + 1 >= node->pg.wal.count) { /* The last record is that of the promotion. */
-        return false;
-    }
-    for (uint32_t i = 0; i < node->world->node_count; i++) {
-        const struct sim_node *other = &node->world->nodes[i];
-
-        if (sim_is_awake(other) && pg_model_contains(&other->pg, commit.at, commit.id)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static void check_reads(const struct sim_node *node)
 {
     struct ha_health health;

@@ -560,9 +560,6 @@ void sim_sync_check_suspicion(struct sim_node *node, uint64_t epoch);
 /* snapshot.c. `primary` may be NULL. Call the second one between events. */
 void sim_snapshot_begin(struct sim_node *primary);
 void sim_snapshot_watch(struct sim_node *node);
-/* True if the node has written other WAL in the place of this commit after a snapshot, and no node
- * that runs has the commit. Then nobody can tell these files from those of a power cut. */
-bool sim_snapshot_hides_loss(const struct sim_node *node, struct sim_commit commit);
 
 /* --- suspension.c --- */
 
