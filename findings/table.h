@@ -120,8 +120,9 @@ ROW(FILE_UNREADABLE, DATA, WARNING, 0,
 TOPIC(SNAPSHOT, "A former primary")
 ROW(WAL_NOT_COMPARED, SNAPSHOT, NOTE, 0,
     "it has crashed as the primary, and its WAL could not be compared with that of another node",
-    "if its machine has returned to a snapshot, it may have wrong rows, so run " CTL("reinit") "; "
-    "if it is the primary again, keep the last primary off instead, and save its data")
+    "if its machine has returned to a snapshot, it may have wrong rows: run " CTL("reinit") " for "
+    "a replica; for a primary, keep the previous primary off, and save that node's data; without "
+    "a snapshot, do nothing")
 
 TOPIC(SERVER, "The PostgreSQL server")
 ROW(SUSPENDED, SERVER, WARNING, STATE,
