@@ -86,6 +86,9 @@ struct pg_record {
     bool has_own_signal; /* Its standby.signal had the daemon's text when it began to follow. */
     uint64_t doubt;      /* An enum pg_doubt. */
     uint64_t doubt_id;   /* The second in which it arose, by which accept_findings names it. */
+    /* With this marker the files had other WAL than the primary before their fork; 0: never. Only
+     * `reinit` replaces them while they have that marker. */
+    uint64_t kept_epoch;
 };
 
 /* How far the WAL of a data directory has reached on its disk, in whole records. The daemon keeps

@@ -42,6 +42,9 @@ void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE])
         text_addf(&out, "doubt: %" PRIu64 "\n", record->doubt);
         text_addf(&out, "doubt_id: %" PRIu64 "\n", record->doubt_id);
     }
+    if (record->kept_epoch != 0) {
+        text_addf(&out, "kept_epoch: %" PRIu64 "\n", record->kept_epoch);
+    }
     text_addf(&out, CHECKSUM_KEY "%08" PRIx32 "\n", crc32c(0, text, out.length));
     ASSERT(!text_overflowed(&out));
 }
@@ -88,6 +91,9 @@ static bool parse_fields(const char *text, struct pg_record *record)
     if (!lines_number(text, "doubt", 10, UINT64_MAX, &record->doubt) ||
         !lines_number(text, "doubt_id", 10, UINT64_MAX, &record->doubt_id)) {
         record->doubt = record->doubt_id = 0;
+    }
+    if (!lines_number(text, "kept_epoch", 10, UINT64_MAX, &record->kept_epoch)) {
+        record->kept_epoch = 0;
     }
     return true;
 }

@@ -104,6 +104,11 @@ const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
     if (ha->reinit.wanted || facts->data == PG_DATA_EMPTY) {
         return NULL;
     }
+    if (facts->record.kept_epoch != 0 && facts->record.kept_epoch == facts->record.marker_epoch &&
+        facts->data != PG_DATA_PARTIAL) {
+        return "it may have the only copy of commits that the primary has lost to a snapshot: copy "
+               "its data directory, and then run `" WORDS_REINIT "`";
+    }
     if (ha->dynamic.pause && ha->dynamic.operation.kind[0] != '\0') {
         return "it cannot follow the primary until the command that holds the pause has ended";
     }

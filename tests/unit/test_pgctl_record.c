@@ -21,6 +21,7 @@ static const struct pg_record full = {
     .has_own_signal = true,
     .doubt = UINT64_MAX,
     .doubt_id = UINT64_MAX - 1,
+    .kept_epoch = UINT64_MAX - 2,
 };
 
 static void test_a_record_comes_back_as_it_was(void **state)
@@ -47,6 +48,7 @@ static void test_a_record_comes_back_as_it_was(void **state)
     assert_true(back.has_own_signal);
     assert_int_equal(back.doubt, full.doubt);
     assert_int_equal(back.doubt_id, full.doubt_id);
+    assert_int_equal(back.kept_epoch, full.kept_epoch);
 }
 
 static void test_any_changed_byte_is_noticed(void **state)

@@ -41,6 +41,7 @@
 #include "pgctl/datadir/files_verify_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/datadir/files_work_sys.h"
+#include "pgctl/local/action/compare_uv.h"
 #include "pgctl/local/action/lost_uv.h"
 #include "pgctl/local/action/method_uv.h"
 #include "pgctl/local/action/recover_uv.h"
@@ -1251,6 +1252,11 @@ static void begin(struct local *local)
         local->action.system_identifier != 0 ? ask_identity : try_tablespaces);
 }
 
+static void keep_lost(struct local *local)
+{
+    lost_keep(local, begin);
+}
+
 void action_clone(struct local *local)
 {
     if (!watch_is_gone(local)) {
@@ -1266,7 +1272,7 @@ void action_clone(struct local *local)
             pg_data_name(local->facts.data));
         return;
     }
-    lost_keep(local, begin);
+    compare_before_rebuild(local, keep_lost);
 }
 
 /* --- Beside the action. --- */

@@ -12,17 +12,20 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_tail_sys.h"
+#include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/wal_compare.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/doubt_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
+#include "pgctl/local/service/record_uv.h"
 
 #define ANSWER_MS    2000
 #define PIECE_BYTES  65536
-#define EQUAL_PIECES 4 /* So many are enough without a commit, as in a bulk load. */
-#define SEGMENTS_MAX 4 /* The search passes the unused rest of so many segments. */
+#define EQUAL_PIECES 4  /* So many are enough without a commit, as in a bulk load. */
+#define SEGMENTS_MAX 4  /* The search passes the unused rest of so many segments. */
+#define REPEATS_MAX  15 /* Before files are replaced, a question is repeated so often. */
 
 struct compare {
     struct tail_message question; /* For the piece whose turn it is. */
@@ -30,7 +33,9 @@ struct compare {
     uint64_t end_lsn;
     uint32_t equal_pieces;
     struct wal_comparison found;
-    local_step *next; /* NULL: the comparison is the whole action. */
+    local_step *next;  /* NULL: the comparison is the whole action. */
+    bool guards_files; /* `next` replaces the files of this node. */
+    uint32_t repeats;
     uint8_t ours[PIECE_BYTES];
 };
 LOCAL_STATE(compare);
@@ -97,14 +102,28 @@ static void answer(struct local *local, uint64_t peer, struct tail_message messa
 
 /* --- The node that asks. --- */
 
+static void fail_for_kept_files(struct local *local, struct job *job)
+{
+    char end[PG_LSN_TEXT_SIZE];
+
+    (void)job;
+    pg_lsn_print(local->compare->end_lsn, end);
+    local_fail(
+        local, "\"%s\" has other WAL before %s, so this node keeps its files",
+        local->action.upstream.name, end);
+}
+
 static void conclude(struct local *local)
 {
     const struct compare *compare = local->compare;
     const char *name = local->action.upstream.name;
+    const bool has_compared = compare->found.shares_record || compare->equal_pieces > 0;
     char end[PG_LSN_TEXT_SIZE];
 
     pg_lsn_print(compare->end_lsn, end);
-    if (wal_has_diverged(&compare->found)) {
+    if (wal_has_diverged(&compare->found) && compare->guards_files) {
+        record_keep_files(local, fail_for_kept_files);
+    } else if (wal_has_diverged(&compare->found)) {
         if (compare->next == NULL) {
             high_water_put_out_of_reach(local);
         }
@@ -113,8 +132,12 @@ static void conclude(struct local *local)
             "\"%s\" has other WAL before %s, as when a primary has returned to a snapshot", name,
             end);
     } else if (compare->next != NULL) {
+        if (compare->guards_files && !has_compared) {
+            log_warning(
+                "\"%s\" has sent no WAL before %s, so this node goes on unchecked", name, end);
+        }
         compare->next(local);
-    } else if (compare->found.shares_record || compare->equal_pieces > 0) {
+    } else if (has_compared) {
         doubt_rule_out_snapshot(local);
         local_ok(local);
     } else {
@@ -126,13 +149,25 @@ static void conclude(struct local *local)
     }
 }
 
+static void ask(struct local *local, struct job *job);
+
 static void await_answer(struct local *local)
 {
+    struct compare *compare = local->compare;
+    const char *name = local->action.upstream.name;
+
     if (time_since(clock_boot_ms(), local->step_ms) < ANSWER_MS) {
         step_poll(local, LOCAL_POLL_MS, await_answer);
         return;
     }
-    local_fail(local, "\"%s\" sends no WAL for a comparison", local->action.upstream.name);
+    compare->awaited_id = 0;
+    if (!compare->guards_files) {
+        local_fail(local, "\"%s\" sends no WAL for a comparison", name);
+    } else if (compare->repeats++ < REPEATS_MAX) {
+        job_submit_action(new_peek(local, &compare->question, 0, ask));
+    } else {
+        conclude(local); /* The release 8dcf003 never answers. */
+    }
 }
 
 static void read_earlier_piece(struct local *local);
@@ -202,7 +237,7 @@ void compare_receive(struct local *local, uint64_t peer, const struct tail_messa
     }
 }
 
-void compare_before(struct local *local, struct pg_position end, local_step *next)
+static void begin(struct local *local, struct pg_position end)
 {
     struct compare *compare = local->compare;
 
@@ -214,9 +249,63 @@ void compare_before(struct local *local, struct pg_position end, local_step *nex
         .from_lsn = end.lsn};
     compare->found = (struct wal_comparison){.shape = archive_shape(local)};
     compare->end_lsn = end.lsn;
-    compare->equal_pieces = 0;
-    compare->next = next;
+    compare->equal_pieces = compare->repeats = 0;
     read_earlier_piece(local);
+}
+
+void compare_before(struct local *local, struct pg_position end, local_step *next)
+{
+    local->compare->next = next;
+    local->compare->guards_files = false;
+    begin(local, end);
+}
+
+/* Replaces the newest timeline by the one that has the WAL before this position. */
+static enum status work_find_timeline(struct job *job, struct err *err)
+{
+    struct pg_position *fork = job_args(job, sizeof *fork);
+    char *history = NULL;
+    const enum status status = files_read_history(&job->files, fork->timeline, &history, err);
+
+    if (status == STATUS_OK) {
+        fork->timeline = wal_history_timeline(history, fork->lsn - 1, fork->timeline);
+    }
+    free(history);
+    return status;
+}
+
+static void after_find_timeline(struct local *local, struct job *job)
+{
+    const struct pg_position *fork = job_args(job, sizeof *fork);
+
+    if (job->status != STATUS_OK) {
+        log_warning("this node compares no WAL with the primary: %s", job->err.text);
+    }
+    if (fork->timeline == local->facts.wal_end.timeline) {
+        local->compare->next(local);
+    } else {
+        begin(local, *fork);
+    }
+}
+
+void compare_before_rebuild(struct local *local, local_step *next)
+{
+    const struct pg_action *action = &local->action;
+    const struct pg_position fork = {
+        .timeline = local->facts.wal_end.timeline, .lsn = action->shared_lsn};
+    struct job *job;
+
+    if (fork.lsn == 0 || fork.timeline <= 1 || action->is_reinit || action->shares_more ||
+        action->upstream.remote || action->upstream.node == 0 || !local->control_known ||
+        local->record.forked || local->record.marker_epoch == 0) {
+        next(local);
+        return;
+    }
+    local->compare->next = next;
+    local->compare->guards_files = true;
+    job = JOB_NEW(local, work_find_timeline, after_find_timeline, fork);
+    job->may_fail = true;
+    job_submit_action(job);
 }
 
 void action_compare(struct local *local)

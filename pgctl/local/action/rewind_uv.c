@@ -30,6 +30,7 @@
 #include "pgctl/format/history.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/local/action/clone_uv.h"
+#include "pgctl/local/action/compare_uv.h"
 #include "pgctl/local/action/lost_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
@@ -142,6 +143,11 @@ static void undo(struct local *local)
 static void confirm_end(struct local *local)
 {
     measure_confirm(local, step_next);
+}
+
+static void compare_wal(struct local *local)
+{
+    compare_before_rebuild(local, step_next);
 }
 
 static void keep_lost(struct local *local)
@@ -723,6 +729,7 @@ static void finish_rewind(struct local *local)
 /* clang-format off */
 static local_step *const steps[] = {
     confirm_end,
+    compare_wal,
     keep_lost,
     connect_to_source,
     ask_source,

@@ -100,6 +100,16 @@ void record_note_doubt(struct local *local, enum pg_doubt doubt)
     write_record(local, &record);
 }
 
+void record_keep_files(struct local *local, job_next *next)
+{
+    struct job *job = job_new(local, work_write_record, next);
+
+    job->record = local->record;
+    job->record.kept_epoch = job->record.marker_epoch;
+    record_begin(job);
+    job_submit_action(job);
+}
+
 void watch_renew_id(struct local *local, job_next *next)
 {
     struct job *job = job_new(local, work_write_record, next);

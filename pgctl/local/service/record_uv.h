@@ -31,6 +31,8 @@ void watch_note_epoch(struct local *local, struct pg_position end);
 void watch_mark_forked(struct local *local, const char *why);
 /* Notes there that these files may have wrong rows. No action may run. */
 void record_note_doubt(struct local *local, enum pg_doubt doubt);
+/* A step of an action: notes there that only `reinit` may replace these files. */
+void record_keep_files(struct local *local, job_next *next);
 /* A step of an action: gives the data directory another id there. If that fails, so does the
  * action. */
 void watch_renew_id(struct local *local, job_next *next);

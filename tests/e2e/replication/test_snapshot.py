@@ -114,3 +114,63 @@ def test_a_primary_that_is_back_in_time_with_the_most_wal_neither_goes_on_nor_pa
         assert successor != node.name
         assert f'"{node.name}" has other WAL' in lab.node(successor).log.read_text()
         expect_no_reads_until_reinit(lab, node)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("case", ["rewind", "clone", "no_snapshot"])
+def test_a_successor_keeps_the_commits_that_the_returned_primary_lacks(case):
+    """With two nodes and a witness, nobody can compare while the successor is off."""
+    with Lab(dcs={"postgresql": {
+            "use_pg_rewind": case != "clone",
+            "remove_data_directory_on_diverged_timelines": case == "clone"}}) as lab:
+        *names, witness = lab.nodes
+
+        def has_standby():
+            return any(lab.status(name, "/quorum") == 200 for name in names)
+
+        lab.node(witness).make_witness()
+        lab.start()
+        lab.wait_for(has_standby, "a synchronous standby")
+        lab.wait_for(lab.repository.backups, "the first backup")
+        node = take_snapshot_and_go_on(lab)
+        (successor,) = set(names) - {node.name}
+        lab.kill_node(node.name)
+        lab.wait_for_another_primary(node.name)
+        query = write_past(lab, successor)
+        lab.kill_node(successor)
+        if case != "no_snapshot":
+            return_to_snapshot(lab, node, query)
+        lab.start(node.name)
+        lab.wait_for(lambda: lab.primary() == node.name or lab.ctl(
+            "failover", "--candidate", node.name, "--force", on=node.name,
+            check=False).returncode == 0, "the first primary")
+        lab.start(successor)
+        if case != "no_snapshot":
+            expect_kept_files(lab, lab.node(successor))
+            lab.ctl("reinit", successor, "--force", "--wait")
+        lab.wait_for(has_standby, "that standby again")
+        rows = lab.sql(node.name, WORDS)
+        lab.wait_for(lambda: lab.sql(successor, WORDS) == rows, "the rows of the primary")
+
+
+def expect_kept_files(lab, node):
+    def is_named():
+        assert lab.status(node.name, "/replica") != 200
+        member = (lab.members_seen_by(node.name) or {}).get(node.name, {})
+        return "only copy of commits" in member.get("problem", "")
+
+    lab.wait_for(is_named, "the advice to save its data")
+    lab.stop_daemon(node.name)
+    known = len(node.log.read_text())
+    lab.start(node.name)
+    lab.wait_for(is_named, "that advice after a restart")
+    assert "has other WAL" not in node.log.read_text()[known:]
+    lab.wait_for(lambda: node.postmaster() is None, "the stop of its server")
+    copy = node.home / "saved"
+    subprocess.run(["cp", "-a", node.data, copy], check=True)
+    (copy / "standby.signal").unlink(missing_ok=True)
+    single = lab.start_by_hand(
+        node.name, "sh", "-c", 'echo "$0" | "$@"', f"COPY ({WORDS}) TO '{copy}/words'",
+        POSTGRES_PROGRAMS / "postgres", "--single", "-D", copy, "--wal_level=replica", "postgres")
+    assert single.wait() == 0, (node.dir / "by_hand.log").read_text()
+    assert (copy / "words").read_text() == f"true\t{TRUE_ROWS}\n"
