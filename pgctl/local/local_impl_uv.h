@@ -103,7 +103,7 @@ struct local_awaits {
 #define LOCAL_STATES(X) \
     X(addresses) X(archive) X(backlog) X(callbacks) X(catch_up) X(check) X(checkpoint) \
     X(archiver) X(compare) X(crash) X(extensions) \
-    X(backup) X(clients) X(doubts) X(file_copy) X(resent_wal) \
+    X(backup) X(clients) X(doubts) X(file_copy) X(resent_wal) X(segment_end) \
     X(conf_files) X(drain) X(dynamic_copy) X(edits) X(failed_start) X(follow) X(guard_link) \
     X(held) X(high_water) X(keep_out) X(last_primary) X(libraries) X(logical) X(look) X(lost) \
     X(measure) \

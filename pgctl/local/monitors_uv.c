@@ -35,6 +35,7 @@
 #include "pgctl/local/monitor/replay_uv.h"
 #include "pgctl/local/monitor/resent_wal_uv.h"
 #include "pgctl/local/monitor/rights_uv.h"
+#include "pgctl/local/monitor/segment_end_uv.h"
 #include "pgctl/local/monitor/signals_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
 #include "pgctl/local/monitor/unconfirmed_uv.h"
@@ -72,6 +73,7 @@ static const struct monitor table[] = {
     {.run = high_water_watch},
     {.run = old_copy_watch},
     {.run = resent_wal_watch},
+    {.run = segment_end_watch, .forget = segment_end_forget},
     {.run = doubt_watch, .waits = IN_HASTE | BUSY},
     {.run = watch_ask_settings},
     {.run = pause_watch, .forget = pause_forget},

@@ -19,6 +19,7 @@
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/doubt_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
+#include "pgctl/local/monitor/segment_end_uv.h"
 #include "pgctl/local/service/record_uv.h"
 
 #define ANSWER_MS    2000
@@ -234,6 +235,8 @@ void compare_receive(struct local *local, uint64_t peer, const struct tail_messa
         message->end.lsn == compare->question.end.lsn &&
         message->end.timeline == compare->question.end.timeline) {
         take(local, message);
+    } else {
+        segment_end_receive(local, peer, message);
     }
 }
 

@@ -207,3 +207,50 @@ def test_a_copy_of_a_database_during_a_backup_is_named():
             lab.sql(node.name, "CREATE DATABASE later")
             (node.home / "hang").unlink()
             assert "a database was created" in said.result()
+
+
+@pytest.mark.parametrize("goes_back", [True, False], ids=["an_old_copy", "the_same_files"])
+def test_replicas_that_rest_at_the_end_of_a_segment_compare_its_wal(goes_back):
+    """Both histories end that segment with records of the same sizes, so PostgreSQL goes on."""
+    with Lab() as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        lab.wait_for(lab.repository.backups, "the first backup")
+        node, replicas = lab.node(lab.primary()), lab.replicas()
+        lab.sql(node.name, "CREATE TABLE words (word text)")
+        lab.ctl("pause", "--wait")
+        lab.stop_daemon(node.name)
+
+        def pg_ctl(*words):
+            lab.run_program(node.name, "pg_ctl", "-D", node.data, "-l", node.home / "log", *words)
+
+        def write(word):
+            lab.sql(node.name, "SET synchronous_commit = local;"
+                    f" INSERT INTO words SELECT '{word}' FROM generate_series(1, 5000)")
+            return lab.sql(node.name, "SELECT pg_switch_wal() - '0/0'")[0][0]
+
+        def states():
+            return [lab.rest(name, "/patroni")[1] for name in replicas]
+
+        pg_ctl("stop")
+        subprocess.run(["cp", "-a", node.data, node.home / "copy"], check=True)
+        pg_ctl("start")
+        end = write("true")
+        lab.wait_for(lambda: all(one["xlog"]["replayed_location"] >= end for one in states()),
+                     "the replay of that segment")
+        pg_ctl("stop", "-m", "immediate")
+        lab.wait_for(lambda: all(one.get("replication_state") != "streaming" for one in states()),
+                     "the end of the streams")
+        if goes_back:
+            shutil.rmtree(node.data)
+            (node.home / "copy").rename(node.data)
+        pg_ctl("start")
+        write("fake")
+        lab.start(node.name)
+        lab.ctl("resume", "--wait")
+        if goes_back:
+            for name in replicas:
+                expect(lab, name, "has sent other WAL")
+        else:
+            lab.wait_until_healthy()
+            lab.wait_while(lambda: not told(lab), 15, "no doubt")
