@@ -29,7 +29,8 @@
 #include "raft/disk_sys.h"
 #include "raft/record.h"
 
-#define KEY_BYTES 8
+#define KEY_BYTES  8
+#define FREE_TABLE 0 /* LMDB keeps its free pages there, and `mdb_stat -f` reads them so. */
 
 struct store_lmdb {
     MDB_env *env;
@@ -198,6 +199,50 @@ static enum status verify_log(
     return STATUS_OK;
 }
 
+/* Such a list is a count, and then the numbers of the pages. */
+static bool is_page_list(MDB_val list, size_t last_page)
+{
+    const uint8_t *bytes = list.mv_data;
+    size_t count = 0;
+    size_t page = 0;
+
+    if (list.mv_size >= sizeof count) {
+        memcpy(&count, bytes, sizeof count);
+    }
+    if (count >= list.mv_size / sizeof page) {
+        return false;
+    }
+    for (size_t i = 1; i <= count && page <= last_page; i++) {
+        memcpy(&page, &bytes[i * sizeof page], sizeof page);
+    }
+    return page <= last_page;
+}
+
+/* Only a write reads these lists, so damage there would end the process after each start. */
+static enum status verify_free_pages(MDB_txn *txn, struct err *err)
+{
+    MDB_cursor *cursor = NULL;
+    MDB_envinfo info = {0};
+    MDB_stat stat = {0};
+    int rc = mdb_env_info(mdb_txn_env(txn), &info);
+
+    rc = rc == 0 ? mdb_stat(txn, FREE_TABLE, &stat) : rc;
+    rc = rc == 0 ? mdb_cursor_open(txn, FREE_TABLE, &cursor) : rc;
+    for (size_t i = 0; rc == 0 && i < stat.ms_entries; i++) {
+        MDB_val key = {0};
+        MDB_val list = {0};
+
+        rc = mdb_cursor_get(cursor, &key, &list, MDB_NEXT);
+        if (rc == 0 && (key.mv_size != sizeof(size_t) || !is_page_list(list, info.me_last_pgno))) {
+            rc = MDB_CORRUPTED;
+        }
+    }
+    if (cursor != NULL) {
+        mdb_cursor_close(cursor);
+    }
+    return rc == 0 ? STATUS_OK : lmdb_err(err, "read the list of free pages", rc);
+}
+
 /* One block: the image, the entries, then all bytes. */
 static enum status fill_image(
     MDB_txn *txn, MDB_dbi log, const struct record_head *head, const struct raft_snapshot *snapshot,
@@ -257,6 +302,9 @@ static enum status load_in(
     }
     if (status == STATUS_OK) {
         status = verify_log(txn, store->log, &head, &data_bytes, err);
+    }
+    if (status == STATUS_OK) {
+        status = verify_free_pages(txn, err);
     }
     if (status == STATUS_OK) {
         status = fill_image(txn, store->log, &head, &snapshot, data_bytes, image, err);
@@ -605,13 +653,18 @@ static enum status make_head(struct store_lmdb *store, MDB_txn *txn, struct err 
 static enum status open_head(struct store_lmdb *store, bool *created, struct err *err)
 {
     MDB_txn *txn = NULL;
+    MDB_stat tables;
     enum status status;
-    int rc = mdb_txn_begin(store->env, NULL, 0, &txn);
+    int rc = mdb_env_stat(store->env, &tables);
 
+    if (rc == 0) {
+        rc = mdb_txn_begin(store->env, NULL, 0, &txn);
+    }
     if (rc != 0) {
         return lmdb_err(err, "begin a transaction", rc);
     }
-    status = open_tables(store, txn, true, err);
+    /* A damaged page hides a table, and LMDB would crash when it adds one to that page. */
+    status = open_tables(store, txn, tables.ms_entries == 0, err);
     if (status == STATUS_OK) {
         status = read_head(txn, store->meta, &store->head, err);
     }

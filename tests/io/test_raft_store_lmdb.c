@@ -723,6 +723,83 @@ static void test_rot_anywhere_is_found_or_harmless(void **state)
     assert_log(world, 2, 15, 40);
 }
 
+static void put_file(const char *path, const uint8_t *bytes, size_t size, off_t at)
+{
+    const int fd = open(path, O_WRONLY);
+
+    assert_true(fd != -1);
+    assert_int_equal(pwrite(fd, bytes, size, at), size);
+    assert_int_equal(close(fd), 0);
+}
+
+/* Only a write needs the list of free pages, and only a write would make a missing table. */
+static void test_a_store_with_a_page_of_garbage_is_damaged_or_takes_writes(void **state)
+{
+    static uint8_t whole[16][4096];
+    struct world *world = *state;
+    char path[TEST_PATH_SIZE];
+    int damaged = 0;
+    struct prng prng;
+    int fd;
+
+    open_store(world);
+    append_ok(world, 2, 1, 3);
+    append_ok(world, 2, 4, 5);
+    close_store(world);
+    test_path(path, world->dir, "data.mdb");
+    fd = open(path, O_RDONLY);
+    assert_int_equal(read(fd, whole, sizeof whole), sizeof whole);
+    assert_int_equal(close(fd), 0);
+    prng_init(&prng, 18);
+    for (size_t round = 0; round < 24 * ARRAY_SIZE(whole); round++) {
+        uint8_t garbage[sizeof whole[0]];
+        struct store_image *image = NULL;
+        struct err err;
+        enum status status;
+
+        for (size_t i = 0; i < sizeof garbage; i++) {
+            garbage[i] = (uint8_t)prng_between(&prng, 0, 255);
+        }
+        put_file(path, (const uint8_t *)whole, sizeof whole, 0);
+        put_file(path, garbage, sizeof garbage, (off_t)(round * sizeof garbage % sizeof whole));
+        status = store_lmdb_open(&world->settings, &world->store, &err);
+        status = status == STATUS_OK ? store_lmdb_load(world->store, &image, &err) : status;
+        if (status == STATUS_CORRUPT) {
+            damaged++;
+        } else {
+            test_ok(status, &err);
+            append_ok(world, 2, 6, 7);
+            assert_log(world, 2, 1, 7);
+        }
+        store_image_destroy(image);
+        close_store(world);
+    }
+    assert_true(damaged > 24);
+}
+
+/* Each append loads the store. A snapshot frees hundreds of pages at once. */
+static void test_no_ordinary_list_of_free_pages_counts_as_damage(void **state)
+{
+    struct world *world = *state;
+    uint64_t first = 1;
+    uint64_t last = 0;
+    struct prng prng;
+
+    open_store(world);
+    prng_init(&prng, 5);
+    for (int round = 0; round < 150; round++) {
+        const uint64_t from = last + 1 - prng_between(&prng, 0, last > first + 10 ? 10 : 0);
+
+        last = from + prng_between(&prng, 0, 60);
+        append_ok(world, 2, from, last);
+        if (prng_between(&prng, 0, round < 100 ? 3 : 20) == 0) {
+            first = prng_between(&prng, first, last);
+            snapshot_ok(world, first, 2, first);
+        }
+    }
+    assert_log(world, 2, first, last);
+}
+
 static void test_a_file_that_was_cut_off_is_refused(void **state)
 {
     struct world *world = *state;
@@ -899,6 +976,8 @@ int main(void)
         STORE_TEST(test_a_failed_load_says_so),
         STORE_TEST(test_rot_in_an_entry_is_found_and_named),
         STORE_TEST(test_rot_anywhere_is_found_or_harmless),
+        STORE_TEST(test_a_store_with_a_page_of_garbage_is_damaged_or_takes_writes),
+        STORE_TEST(test_no_ordinary_list_of_free_pages_counts_as_damage),
         STORE_TEST(test_a_file_that_was_cut_off_is_refused),
         STORE_TEST(test_a_store_of_another_version_is_left_alone),
         STORE_TEST(test_only_an_end_by_reading_makes_a_store_damaged),
