@@ -279,6 +279,9 @@ struct event_loss event_loss_of(const struct event_store *store, const struct ev
     if (change->restored_timeline != 0) {
         loss.state = EVENT_LOSS_CERTAIN;
         loss.acknowledged = true; /* The operator has asked for it. */
+    } else if (old->has_other_wal) {
+        loss.state = EVENT_LOSS_POSSIBLE; /* Each proof and each count rests on positions. */
+        loss.acknowledged = change->acknowledged && are_acknowledged;
     } else if (change->choice.proof == EVENT_PROOF_SYNCHRONOUS) {
         loss.state = EVENT_LOSS_NONE; /* No client was told of the commits in a report. */
     } else if (loss.report != NULL) {

@@ -113,6 +113,7 @@ struct event_testimony {
     uint64_t earlier_ms; /* It could not serve for this long before the others learned of it. */
     uint64_t end_lsn;    /* Of its WAL; 0: not known. */
     bool lost_nothing;   /* The WAL that only it had was read, and has no transaction. */
+    bool has_other_wal;  /* Its WAL differs from the new primary's even before their fork. */
 };
 
 /* What only the node of the new primary knows: it served, but no commit was acknowledged until its

@@ -55,6 +55,7 @@ static const struct field change_fields[] = {
     FIELD_UINT("old.earlier", struct event_change, testimony.earlier_ms),
     FIELD_UINT("old.end", struct event_change, testimony.end_lsn),
     FIELD_BOOL("old.clean", struct event_change, testimony.lost_nothing),
+    FIELD_BOOL("old.other", struct event_change, testimony.has_other_wal),
     FIELD_UINT("choice", struct event_change, choice.rank),
     FIELD_UINT("choice.request", struct event_change, choice.request_id),
     FIELD_ENUM(

@@ -280,6 +280,12 @@ void story_add_loss(const struct event_change *change, struct event_loss loss, s
         add_no_loss(change, loss, out);
         return;
     }
+    if (change->testimony.has_other_wal) {
+        text_addf(
+            out, "perhaps all commits since a snapshot, because %s has other WAL than %s had",
+            change->to, change->from);
+        return;
+    }
     text_addf(out, "perhaps the last commits of %s", change->from);
     if (loss.bytes > 0) {
         text_add(out, change->testimony.end_lsn != 0 ? " (" : " (at least ");

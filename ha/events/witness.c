@@ -364,6 +364,11 @@ static void review(struct recorder *recorder, const struct ha *ha, const struct 
         own->lost_nothing = true;
         sign(own, ha);
     }
+    if (!own->has_other_wal && change.from_epoch != 0 &&
+        ha->facts.record.kept_epoch == change.from_epoch) {
+        own->has_other_wal = true;
+        sign(own, ha);
+    }
     event_merge_change(&recorder->store, &change, true);
 }
 

@@ -151,6 +151,11 @@ def test_a_successor_keeps_the_commits_that_the_returned_primary_lacks(case):
         lab.wait_for(has_standby, "that standby again")
         rows = lab.sql(node.name, WORDS)
         lab.wait_for(lambda: lab.sql(successor, WORDS) == rows, "the rows of the primary")
+        for command in "list", "why", "lost":
+            said = lab.ctl(command, on=node.name, check=False).stdout
+            assert ("since a snapshot" in said) == (case != "no_snapshot"), said
+        lab.ctl("lost", "--acknowledge", on=node.name)
+        assert "since a snapshot" not in lab.ctl("list", on=node.name).stdout
 
 
 def expect_kept_files(lab, node):
