@@ -325,6 +325,17 @@ static uint64_t find_unguarded(const struct ha *ha, uint64_t except)
     return 0;
 }
 
+/* Rule 45: a running server has less WAL than it has reported only after a return to a snapshot
+ * with memory. A position before its marker is that of its start, which stands in for an unknown
+ * one. */
+static bool has_gone_back(const struct ha *ha, const struct ha_status *old)
+{
+    const struct cluster_grant *last = &ha->cluster.last;
+
+    return old->position.lsn >= last->served_at.lsn &&
+           old->position.lsn < ha_told_lsn(ha, last->node, last->epoch);
+}
+
 /* Under its lease, or suspended: most often the others could not hear it for a moment. */
 static bool serves_still(const struct ha *ha, const struct ha_status *old)
 {
@@ -336,7 +347,7 @@ static bool serves_still(const struct ha *ha, const struct ha_status *old)
 
     return old->writable && old->writable_epoch == last->epoch && last->served &&
            (is_suspended(old) ? old->position.lsn != 0 : !lately) &&
-           old->unfit_epoch != last->epoch;
+           old->unfit_epoch != last->epoch && !has_gone_back(ha, old);
 }
 
 static bool grant_old_again(struct ha *ha)

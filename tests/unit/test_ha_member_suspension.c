@@ -64,11 +64,43 @@ static void test_a_frozen_server_is_not_held_after_another_node_was_granted(void
     }
 }
 
+static bool is_revoked(const struct lab *which)
+{
+    return lab_cluster(which)->phase == CLUSTER_REVOKED;
+}
+
+/* Rule 45. The replicas have all that it had reported. */
+static void test_a_frozen_server_with_less_wal_than_before_is_replaced(void **state)
+{
+    (void)state;
+    for (uint64_t lost_bytes = 0; lost_bytes <= 5000; lost_bytes += 5000) {
+        struct lab_node *node = start_frozen();
+        struct pg_freeze freeze = node->pg.facts.freeze;
+
+        node->cut = false;
+        lab->write_bytes = 100;
+        lab_run(lab, TTL_MS);
+        lab->write_bytes = 0;
+        lab_run(lab, TTL_MS);
+
+        node->cut = true;
+        node->pg.facts.position.lsn = node->pg.lsn -= lost_bytes;
+        freeze.number++;
+        freeze.since_ms = lab->now_ms;
+        node->pg.facts.freeze = freeze;
+        lab_until(lab, is_revoked, TTL_MS);
+        node->cut = false;
+        lab_until(lab, lab_somebody_serves, 30 * TTL_MS);
+        assert_int_equal(lab_cluster(lab)->last.node == PRIMARY, lost_bytes == 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_a_round_from_after_the_freeze_thaws),
         cmocka_unit_test(test_a_frozen_server_is_not_held_after_another_node_was_granted),
+        cmocka_unit_test(test_a_frozen_server_with_less_wal_than_before_is_replaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
