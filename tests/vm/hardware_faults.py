@@ -338,9 +338,14 @@ def test_a_primary_that_returns_to_a_snapshot_with_memory_gives_way(cluster):
             assert cluster.primary() is old
             with paused(cluster.others(old)):  # The same, so the return takes no time for them.
                 old.return_to_snapshot()
+            resets = old.count("WATCHDOG")
             write()
             cluster.wait_for_successor(old)
-        old.run("mount", "/srv/backup")
+        # The watchdog resets a machine that is too slow to end PostgreSQL within the lease.
+        if old.count("WATCHDOG") > resets:
+            old.wait_until_booted()
+        else:
+            old.run("mount", "/srv/backup")
         for machine in cluster.machines.values():
             machine.set_clock()
         cluster.wait_for(lambda: "lost WAL" in old.run("pgbatonctl", "list", ok=None),
