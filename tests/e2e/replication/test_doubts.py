@@ -135,6 +135,7 @@ def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(l
     """At the end of a segment they get no WAL a second time, and the next record does not fit."""
     switch = "; SELECT pg_switch_wal()" if switches else ""
     node, replicas = lab.node(lab.wait_for_primary()), lab.replicas()
+    lab.sql(node.name, "DROP TABLE IF EXISTS instead")  # Both cases use one cluster.
     lab.ctl("pause", "--wait")
     lab.stop_daemon(node.name)
     assert "only a running daemon notices" in node.log.read_text()
@@ -158,7 +159,7 @@ def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(l
         "CREATE TABLE instead AS SELECT generate_series(1, 10000)" + switch,
         POSTGRES_PROGRAMS / "postgres", "--single", "-D", node.data, "--synchronous_commit=local",
         "--exit_on_error=on", "postgres")
-    assert single.wait() == 0
+    assert single.wait() == 0, (node.dir / "by_hand.log").read_text()
     pg_ctl("start")
     lab.start(node.name)
     for name in replicas:
