@@ -67,6 +67,7 @@ struct ha_peer {
     uint64_t gained_ms;         /* ... and when it last got more, or lacked nothing. */
     uint64_t trailing_ms; /* Since when it lags too much behind the best standby; 0: it does not. */
     uint64_t flushed_lsn; /* The highest LSN that is safe from a power cut, as it ran then. */
+    uint64_t flushed_start_id; /* Of the daemon that has reported that LSN. */
     /* The newest bypassed_lsn that it has reported, and its epoch; 0: none. */
     uint64_t bypassed_epoch;
     uint64_t bypassed_lsn;

@@ -322,8 +322,10 @@ static void remember_position(struct ha_peer *peer, const struct ha_status *stat
     if (status->writable) {
         peer->writable_start_id = status->writable_epoch != 0 ? status->start_id : 0;
         remember_lsn(peer, status->writable_epoch, status->position.lsn);
-        if (status->writable_epoch == peer->told_epoch) {
-            peer->flushed_lsn = u64_max(peer->flushed_lsn, status->position.lsn);
+        if (status->writable_epoch == peer->told_epoch &&
+            status->position.lsn >= peer->flushed_lsn) {
+            peer->flushed_lsn = status->position.lsn;
+            peer->flushed_start_id = status->start_id;
         }
     }
     if (status->left_alone && status->run == PG_RUN_STOPPED) {

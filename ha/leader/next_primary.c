@@ -327,12 +327,14 @@ static uint64_t find_unguarded(const struct ha *ha, uint64_t except)
 
 /* Rule 45: a running server has less WAL than it has reported only after a return to a snapshot
  * with memory. A position before its marker is that of its start, which stands in for an unknown
- * one. */
+ * one. A new daemon that cannot log in knows only the last checkpoint. */
 static bool has_gone_back(const struct ha *ha, const struct ha_status *old)
 {
     const struct cluster_grant *last = &ha->cluster.last;
+    const struct ha_peer *peer = ha_peer(ha, last->node);
 
-    return old->position.lsn >= last->served_at.lsn &&
+    return peer != NULL && peer->flushed_start_id == old->start_id &&
+           old->position.lsn >= last->served_at.lsn &&
            old->position.lsn < ha_told_lsn(ha, last->node, last->epoch);
 }
 

@@ -69,11 +69,17 @@ static bool is_revoked(const struct lab *which)
     return lab_cluster(which)->phase == CLUSTER_REVOKED;
 }
 
-/* Rule 45. The replicas have all that it had reported. */
+/* Rule 45. A new daemon that cannot log in reports the last checkpoint, which proves nothing. */
 static void test_a_frozen_server_with_less_wal_than_before_is_replaced(void **state)
 {
+    enum {
+        UNCHANGED,
+        SNAPSHOT,
+        NEW_DAEMON
+    };
+
     (void)state;
-    for (uint64_t lost_bytes = 0; lost_bytes <= 5000; lost_bytes += 5000) {
+    for (int how = UNCHANGED; how <= NEW_DAEMON; how++) {
         struct lab_node *node = start_frozen();
         struct pg_freeze freeze = node->pg.facts.freeze;
 
@@ -84,14 +90,18 @@ static void test_a_frozen_server_with_less_wal_than_before_is_replaced(void **st
         lab_run(lab, TTL_MS);
 
         node->cut = true;
-        node->pg.facts.position.lsn = node->pg.lsn -= lost_bytes;
+        node->pg.facts.position.lsn = node->pg.lsn -= how == UNCHANGED ? 0 : 5000;
+        if (how == NEW_DAEMON) {
+            lab_daemon_dies(lab, PRIMARY);
+            lab_daemon_starts(lab, PRIMARY);
+        }
         freeze.number++;
         freeze.since_ms = lab->now_ms;
         node->pg.facts.freeze = freeze;
         lab_until(lab, is_revoked, TTL_MS);
         node->cut = false;
         lab_until(lab, lab_somebody_serves, 30 * TTL_MS);
-        assert_int_equal(lab_cluster(lab)->last.node == PRIMARY, lost_bytes == 0);
+        assert_int_equal(lab_cluster(lab)->last.node == PRIMARY, how != SNAPSHOT);
     }
 }
 
