@@ -6,10 +6,13 @@ only the superuser's password and the name of the cluster.
 """
 
 import pathlib
+import re
+import shutil
+import subprocess
 
 import shipped
 from empty_machine import AS_THE_SERVICE, SETTINGS, Machine, install, read_code
-from lab import PASSWORD, PATIENCE, Lab
+from lab import PASSWORD, PATIENCE, POSTGRES_PROGRAMS, Lab
 from repository import Repository
 
 
@@ -27,7 +30,7 @@ class QuickStartLab(Lab):
         node.machine = machine
         node.settings_file = machine.root / SETTINGS
         node.home = machine.root / "var/lib/postgresql"
-        self.repository = Repository(shipped.prepare_machine(machine), "demo")
+        self.repository = Repository(prepare(machine), "demo")
 
     def set_up(self, *options):
         first, *others = self.nodes
@@ -40,6 +43,7 @@ class QuickStartLab(Lab):
         self.start()
         finish(setup)
         self.wait_until_synchronous()
+        assert (self.node(first).data / "PG_VERSION").read_text().strip() == major_version()
 
     def invite(self, host, command, guests):
         """Runs `join` on the guests, with the code that the command shows. Returns its process."""
@@ -61,7 +65,7 @@ class QuickStartLab(Lab):
             machine, settings = node.machine, node.read_settings()
             if machine.holder.poll() is not None:
                 machine.boot()
-                shipped.prepare_machine(machine)
+                prepare(machine)
             node.data, node.raft = (self.outside(node.name, settings[section]["data_dir"])
                                     for section in ("postgresql", "raft"))
             # The shell drops the path of the settings that Lab adds, which is that from outside.
@@ -79,6 +83,28 @@ class QuickStartLab(Lab):
     def _ctl_command(self, on):
         on = on or next(name for name, node in self.nodes.items() if node.is_running())
         return on, self._inside(self.node(on), "pgbatonctl")
+
+
+def major_version():
+    said = subprocess.check_output([POSTGRES_PROGRAMS / "postgres", "--version"], text=True)
+    return re.search(r"\d+", said)[0]
+
+
+def leave_only(machine, folder, name, source):
+    """In this folder the machine sees nothing but `source`, under that name."""
+    own = machine.root / folder
+    (own / name).mkdir(parents=True, exist_ok=True)
+    shutil.copymode(f"/{folder}", own)
+    assert machine.run("mount", "--bind", str(source), str(own / name)) == (0, "")
+    assert machine.run("mount", "--rbind", str(own), f"/{folder}") == (0, "")
+
+
+def prepare(machine):
+    """Returns the volume for backups."""
+    leave_only(machine, "usr/lib/postgresql", major_version(), POSTGRES_PROGRAMS.parent)
+    if not POSTGRES_PROGRAMS.is_relative_to("/usr/lib"):  # Other builds have their socket in /tmp.
+        leave_only(machine, "tmp", machine.root.parent.name, machine.root.parent)
+    return shipped.prepare_machine(machine)
 
 
 def finish(process):
