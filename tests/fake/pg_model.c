@@ -1212,15 +1212,19 @@ static bool differs_before_fork(const struct pg_model *model, const struct pg_mo
     return common_count(&model->wal, &from->wal) < u64_min(find_fork(model, from), from->wal.count);
 }
 
+static bool differs_before(const struct pg_model *model, const struct pg_model *from, uint64_t lsn)
+{
+    return differs_before_fork(model, from) &&
+           pg_model_lsn(common_count(&model->wal, &from->wal)) < lsn;
+}
+
 static void step_compare(struct pg_model *model)
 {
     const struct pg_model *from = model->ops->reach(model->owner, model->action.upstream.node);
 
     if (from == NULL || !from->attached || from->data != PG_DATA_VALID) {
         fail(model, "no answer has come");
-    } else if (
-        differs_before_fork(model, from) &&
-        pg_model_lsn(common_count(&model->wal, &from->wal)) < model->action.end.lsn) {
+    } else if (differs_before(model, from, model->action.end.lsn)) {
         model->torn = true;
         model->facts.high_water = model->high_water = (struct pg_high_water){
             .data_dir_id = model->record.data_dir_id,
@@ -1462,6 +1466,29 @@ static const struct pg_model *find_source(struct pg_model *model)
                : NULL;
 }
 
+/* As compare_before_rebuild(), but it does not wait for a daemon that is away. */
+static bool keep_other_wal(struct pg_model *model, const struct pg_model *from)
+{
+    const struct pg_action *action = &model->action;
+    uint64_t count = model->wal.count;
+
+    if (model->step != 0 || action->is_reinit || action->shares_more || action->upstream.remote ||
+        model->record.forked || model->record.marker_epoch == 0 || !from->attached ||
+        !differs_before(model, from, action->shared_lsn)) {
+        return false;
+    }
+    while (pg_model_lsn(count) > action->shared_lsn) {
+        count--;
+    }
+    if (model->wal.records[count - 1].timeline == pg_model_timeline(model)) {
+        return false;
+    }
+    model->record.kept_epoch = model->record.marker_epoch;
+    set_record(model);
+    fail(model, "it has other WAL, so this node keeps its files");
+    return true;
+}
+
 /* False if the old files can neither be kept nor go. */
 static bool clear_way(struct pg_model *model)
 {
@@ -1490,6 +1517,9 @@ static void step_clone(struct pg_model *model)
 
     if (model->server != PG_MODEL_GONE || from == NULL) {
         fail(model, "cannot clone");
+        return;
+    }
+    if (keep_other_wal(model, from)) {
         return;
     }
     if (model->step == 0 && !clear_way(model)) {
@@ -1528,6 +1558,9 @@ static void step_rewind(struct pg_model *model)
             become_partial(model); /* Halfway through. */
         }
         fail(model, "cannot rewind");
+        return;
+    }
+    if (keep_other_wal(model, from)) {
         return;
     }
     if (model->step == 0 && !model->action.upstream.remote &&
@@ -2209,6 +2242,17 @@ void pg_model_return_to_snapshot(struct pg_model *model, uint64_t lsn, uint64_t 
         (void)write_record(model, pg_model_timeline(model));
     }
     model->has_returned = true;
+}
+
+void pg_model_return_with_memory(struct pg_model *model, uint64_t count)
+{
+    ASSERT(model->frozen && count < model->wal.count);
+    model->wal.count = model->replayed = count;
+    model->checkpoint = u64_min(model->checkpoint, count);
+    model->high_water.lsn = u64_min(model->high_water.lsn, pg_model_lsn(count));
+    model->facts.high_water = model->high_water;
+    model->facts.whole_lsn = model->facts.position.lsn = pg_model_lsn(count);
+    model->has_returned = model->has_news = true;
 }
 
 void pg_model_replay_test_copy(struct pg_model *model, uint32_t number, uint64_t count)

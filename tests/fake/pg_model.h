@@ -294,6 +294,8 @@ void pg_model_lose_wal(struct pg_model *model, uint64_t count, uint64_t least_ls
 /* The WAL and the high-water mark go back to `lsn`, and then the server has written `count` other
  * records. No server may run. */
 void pg_model_return_to_snapshot(struct pg_model *model, uint64_t lsn, uint64_t count);
+/* The frozen server, and what its daemon knows of it, go back to their first `count` records. */
+void pg_model_return_with_memory(struct pg_model *model, uint64_t count);
 void pg_model_wipe(struct pg_model *model); /* Empties the data directory. No server may run. */
 /* Somebody removes pgbaton.record from the data directory, and the daemon makes a new one. */
 void pg_model_remove_record(struct pg_model *model);

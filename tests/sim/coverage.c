@@ -248,6 +248,7 @@ static void report_sync(struct tally *tally)
         [SIM_CASE_SHORT_OUTAGE] = "all links are down for about a second",
         [SIM_CASE_CROSS_SITE] = "synchronous_cross_site passes over a standby",
         [SIM_CASE_SITE_FORECAST] = "a site is lost after its forecast",
+        [SIM_CASE_SNAPSHOT_MEMORY] = "a suspended primary returns to a snapshot with memory",
     };
 
     for (int change = 0; change < SIM_CHANGES; change++) {

@@ -329,6 +329,7 @@ static void await_whole(struct world *world, const char *when)
         sim_verdict_check(world);
         end_pause(world, false);
         alone_rebuild_diverged(world);
+        sim_snapshot_rebuild_kept(world);
         world_run_to(world, world->now_us + SECOND / 4);
         if (world->now_us >= help_us) {
             help(world);
@@ -486,5 +487,10 @@ void end_check(struct world *world)
     if (prng_chance(&world->prng, REPLAY_CHANCE) && find_serving(world) != NULL) {
         sim_replay_check(find_serving(world));
         await_whole(world, "after the slow replay");
+    }
+    if (world->swarm.fault_weight[SIM_FAULT_SNAPSHOT] != 0 && find_serving(world) != NULL &&
+        find_serving(world)->pg.has_freezer) {
+        sim_snapshot_check_memory(find_serving(world));
+        await_whole(world, "after the snapshot with memory");
     }
 }

@@ -732,7 +732,7 @@ static void delay_removal(struct world *world, uint64_t span_us)
     }
 }
 
-static void ask_local(struct sim_node *node, enum ha_local_kind kind)
+void faults_ask_local(struct sim_node *node, enum ha_local_kind kind)
 {
     if (sim_is_awake(node) && !node->ended && !node->witness) {
         trace(node->world, node, "local request %d", (int)kind);
@@ -908,14 +908,14 @@ static void inject(struct world *world, enum sim_fault fault)
         ask_for_primary(world, CLUSTER_REQUEST_FAILOVER);
         return;
     case SIM_FAULT_RESTART:
-        ask_local(node, HA_LOCAL_RESTART);
+        faults_ask_local(node, HA_LOCAL_RESTART);
         return;
     case SIM_FAULT_REINIT:
-        ask_local(pick(world), HA_LOCAL_REINIT);
+        faults_ask_local(pick(world), HA_LOCAL_REINIT);
         return;
     case SIM_FAULT_LEAVE:
         if (orderly_may_stop(world)) {
-            ask_local(node, HA_LOCAL_LEAVE);
+            faults_ask_local(node, HA_LOCAL_LEAVE);
         }
         return;
     case SIM_FAULT_ORDERLY:

@@ -142,6 +142,7 @@ enum sim_case {
     SIM_CASE_SHORT_OUTAGE,
     SIM_CASE_CROSS_SITE,
     SIM_CASE_SITE_FORECAST,
+    SIM_CASE_SNAPSHOT_MEMORY,
     SIM_CASES,
 };
 
@@ -389,6 +390,7 @@ struct world {
     uint64_t now_us;
     uint64_t steps;
     bool calm;           /* No faults any more. */
+    bool has_returned;   /* Some node has returned to a snapshot. */
     bool stops_in_order; /* Nothing else happens, so no lease may end. */
 
     uint32_t node_count;
@@ -543,6 +545,7 @@ void faults_tick(struct world *world);
 uint64_t faults_wake_us(const struct world *world);
 void faults_end(struct world *world);
 void faults_ask(struct sim_node *node, struct command *command);
+void faults_ask_local(struct sim_node *node, enum ha_local_kind kind);
 const char *fault_name(enum sim_fault fault);
 
 /* --- sync.c --- */
@@ -560,6 +563,9 @@ void sim_sync_check_suspicion(struct sim_node *node, uint64_t epoch);
 /* snapshot.c. `primary` may be NULL. Call the second one between events. */
 void sim_snapshot_begin(struct sim_node *primary);
 void sim_snapshot_watch(struct sim_node *node);
+/* An operator runs `reinit` for each node that keeps its files because of a snapshot. */
+void sim_snapshot_rebuild_kept(struct world *world);
+void sim_snapshot_check_memory(struct sim_node *primary);
 
 /* --- suspension.c --- */
 
