@@ -14,13 +14,16 @@
 
 /* What this daemon knows of the time without a primary that still lasts. */
 struct recorder_outage {
-    uint64_t since_ms;    /* 0: an earlier daemon saw it begin. */
-    bool is_saved;        /* This daemon has put it into the file. */
-    bool saw_start;       /* It saw the primary serve. */
-    bool saw_grant;       /* It saw the next one prepare, so it did not learn of it late. */
-    bool has_stopped;     /* On the old primary: PostgreSQL has not served all the time. */
-    uint64_t end_lsn;     /* The old primary has told that its WAL ends here; 0: it has not. */
-    uint64_t obstacle_ms; /* Since when there is a reason why no node takes over; 0: none. */
+    uint64_t since_ms;        /* 0: an earlier daemon saw it begin. */
+    bool is_saved;            /* This daemon has put it into the file. */
+    bool saw_start;           /* It saw the primary serve. */
+    bool saw_grant;           /* It saw the next one prepare, so it did not learn of it late. */
+    bool has_stopped;         /* On the old primary: PostgreSQL has not served all the time. */
+    uint64_t end_lsn;         /* The old primary has told that its WAL ends here; 0: it has not. */
+    uint64_t obstacle_ms;     /* Since when there is a reason why no node takes over; 0: none. */
+    char reason[HA_WHY_SIZE]; /* The present one, ... */
+    uint64_t reason_ms;       /* ... and since when it holds. */
+    uint64_t longest_ms;      /* How long the reason in the record has held. */
 };
 
 /* All zero is the state at the start of a daemon. */

@@ -88,13 +88,23 @@ static void see_cause(struct recorder *recorder, const struct ha *ha)
     }
 }
 
+/* The record keeps the obstacle that has lasted longest. */
 static void see_obstacle(struct recorder *recorder, const struct ha *ha)
 {
     struct event_outage *outage = &recorder->store.open.outage;
     const char *why = explain_no_grant(ha, ha->now_ms);
+    struct recorder_outage *seen = &recorder->outage;
+    uint64_t lasted_ms;
 
-    time_watch(&recorder->outage.obstacle_ms, why[0] != '\0', ha->now_ms);
-    if (time_has_lasted(recorder->outage.obstacle_ms, OBSTACLE_MS, ha->now_ms)) {
+    if (!text_equal(why, seen->reason)) {
+        text_copy_cut(seen->reason, sizeof seen->reason, why);
+        seen->reason_ms = ha->now_ms;
+    }
+    lasted_ms = time_since(ha->now_ms, seen->reason_ms);
+    time_watch(&seen->obstacle_ms, why[0] != '\0', ha->now_ms);
+    if (time_has_lasted(seen->obstacle_ms, OBSTACLE_MS, ha->now_ms) &&
+        lasted_ms >= seen->longest_ms) {
+        seen->longest_ms = lasted_ms;
         text_copy_cut(outage->obstacle, sizeof outage->obstacle, why);
     }
 }

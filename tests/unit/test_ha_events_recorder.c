@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "ha/events/event_msgpack.h"
 #include "ha/events/recorder.h"
 #include "ha/events/story.h"
@@ -267,6 +268,27 @@ static const char *tell_writes(void)
     return sentence;
 }
 
+static void test_an_outage_keeps_the_obstacle_that_lasted_longest(void **state)
+{
+    struct ha *ha = lab_node(lab, first)->ha;
+    const struct event_outage *outage = &recorders[first].store.open.outage;
+
+    (void)state;
+    lab_power_off(lab, old);
+    lab_power_off(lab, second);
+    run(10 * TTL_MS);
+    assert_non_null(strstr(outage->obstacle, "no majority"));
+    ha->raft.leader = true;
+    text_copy_cut(ha->leader.no_grant_reason, sizeof ha->leader.no_grant_reason, "another");
+    look(first);
+    ha->now_ms += TTL_MS;
+    look(first);
+    assert_non_null(strstr(outage->obstacle, "no majority"));
+    ha->now_ms += 10 * TTL_MS;
+    look(first);
+    assert_string_equal(outage->obstacle, "another");
+}
+
 static void test_a_power_cut_of_all_nodes_has_two_bounds(void **state)
 {
     const uint64_t commit_wall_ms = lab_node(lab, old)->ha->wall_ms;
@@ -510,6 +532,7 @@ int main(void)
         cmocka_unit_test_setup(test_a_switchover_and_a_crash_prove_that_nothing_is_lost, set_up),
         cmocka_unit_test_setup(
             test_an_outage_keeps_its_beginning_and_its_reason_over_restarts, set_up),
+        cmocka_unit_test_setup(test_an_outage_keeps_the_obstacle_that_lasted_longest, set_up),
         cmocka_unit_test_setup(test_a_power_cut_of_all_nodes_has_two_bounds, set_up),
         cmocka_unit_test_setup(test_nobody_stays_the_primary_while_it_is_down, set_up),
         cmocka_unit_test_setup(
