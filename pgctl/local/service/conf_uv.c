@@ -1024,12 +1024,14 @@ static enum status work_keep_passfile(struct job *job, struct err *err)
 static void after_keep_passfile(struct local *local, struct job *job)
 {
     struct keep_passfile_args *args = job_args(job, sizeof *args);
+    /* Data from a backup or from another server begin without that file. */
+    const bool is_first_look = local->conf_files->passfile_ms == 0;
 
     local->conf_files->keeps_passfile = false;
     local->conf_files->passfile_ms = clock_boot_ms();
     if (job->status != STATUS_OK) {
         log_error("%s", job->err.text);
-    } else if (args->is_missing) {
+    } else if (args->is_missing && !is_first_look) {
         log_warning(
             "the password file \"%s\" was missing and is written again; a directory that is "
             "cleaned up regularly is no place for postgresql.pgpass",

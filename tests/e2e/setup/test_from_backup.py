@@ -252,6 +252,7 @@ def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
     refuse(machine, COPY, "is unfinished here")
     assert "Restoring the backup" not in succeed(machine, line)
     await_primary(machine)
+    assert "was missing" not in (machine.root / "var/log/pgbaton").read_text()
     assert sql(machine, ROWS, SUBSCRIPTION, "SHOW archive_mode").split() == ["1,2", "f|", "off"]
     assert sql(machine, "SELECT name FROM pg_file_settings WHERE setting ~ 'pgbackrest'") == ""
     assert_parameters(machine)
