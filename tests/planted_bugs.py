@@ -1559,9 +1559,9 @@ MUTANTS: list[tuple[str, ...]] = [
      "daemon/tickle_sys.c", "if (!has_address(doors, &sessions[i].server) ||",
      "if (doors == NULL ||"),
     ("backup-foreign-stanza", "the stanza of another database is taken over",
-     "pgctl/format/backups.c", ": BACKUPS_FOREIGN;", ": BACKUPS_INHERITED;"),
+     "backup/catalogue.c", ": BACKUPS_FOREIGN;", ": BACKUPS_INHERITED;"),
     ("backup-expires-after-restore", "the backup for a second restore may expire",
-     "pgctl/format/backups.c", "+ 7 * DAY_MS) {", "+ 0 * DAY_MS) {"),
+     "backup/catalogue.c", "+ 7 * DAY_MS) {", "+ 0 * DAY_MS) {"),
     ("backup-own-command", "backup enable accepts any archive_command", "cli/backup/enable.c",
      "command == NULL || is_daemons(job, command)", "true || is_daemons(job, command)"),
     ("backup-unshared", "backup enable waits for no other node", "cli/backup/enable.c",
@@ -1579,8 +1579,8 @@ MUTANTS: list[tuple[str, ...]] = [
 
 # What only a test against the real thing can notice: processes, and the order of writes.
 IO_TESTS = {
-    "backup-foreign-stanza": "test_pgctl_format_backups",
-    "backup-expires-after-restore": "test_pgctl_format_backups",
+    "backup-foreign-stanza": "test_backup_catalogue",
+    "backup-expires-after-restore": "test_backup_catalogue",
     "tickle-own-sessions": "test_daemon_tickle_sys",
     "tickle-any-address": "test_daemon_tickle_sys",
     "monitor-signals": "test_pgctl_local_takeover",

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/program.h"
+#include "backup/pgbackrest/verify.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
@@ -16,8 +18,6 @@
 #include "cli/member.h"
 #include "cli/output/outlook.h"
 #include "conf/backup.h"
-#include "pgctl/format/backups_program.h"
-#include "pgctl/format/backups_verify.h"
 
 #define POLL_MS 500
 

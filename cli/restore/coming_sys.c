@@ -5,12 +5,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "backup/line.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/number.h"
 #include "cli/kit/carry_sys.h"
-#include "cli/kit/recovery/line.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/restore/serving_sys.h"
 #include "cli/restore/sets_sys.h"

@@ -7,12 +7,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/line.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/number.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/recovery/fetch_sys.h"
-#include "cli/kit/recovery/line.h"
 #include "cli/kit/recovery/scan_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/repository/repository_sys.h"

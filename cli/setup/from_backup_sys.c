@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup/line.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/number.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/recovery/fetch_sys.h"
-#include "cli/kit/recovery/line.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/repository/archive_sys.h"
 #include "cli/kit/repository/welcome.h"

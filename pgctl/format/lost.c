@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/catalogue.h"
 #include "base/assert.h"
 #include "base/text.h"
-#include "pgctl/format/backups.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/lines.h"
 #include "pgctl/position.h"

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/info_yaml.h"
+#include "backup/pgbackrest/verify.h"
+#include "backup/retention.h"
+#include "backup/windows.h"
 #include "base/assert.h"
-#include "pgctl/format/backups_expiry.h"
-#include "pgctl/format/backups_verify.h"
-#include "pgctl/format/backups_windows.h"
-#include "pgctl/format/backups_yaml.h"
 #include "tests/fuzz/fuzz.h"
 
 enum part {

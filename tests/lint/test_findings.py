@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDERS = ("api", "cli", "daemon", "findings", "ha", "node", "pgctl")
+FOLDERS = ("api", "backup", "cli", "daemon", "findings", "ha", "node", "pgctl")
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'""", re.DOTALL)
 MACRO = re.compile(r"#define (\w+)\(([^)]*)\.\.\.\)[\s\\]*\w+\([^\n]*FINDING_CALL")
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/line.h"
 #include "base/amount.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
@@ -13,7 +14,6 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "cli/kit/recovery/fetch_sys.h"
-#include "cli/kit/recovery/line.h"
 #include "cli/kit/recovery/scan_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/repository/archive_sys.h"

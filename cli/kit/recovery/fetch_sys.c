@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/info_yaml.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/kit/await.h"
@@ -17,7 +18,6 @@
 #include "conf/size_sys.h"
 #include "conf/tree_json.h"
 #include "findings/collect/restore_sys.h"
-#include "pgctl/format/backups_yaml.h"
 
 #define COMMAND_SIZE (BACKUP_COMMAND_SIZE + (size_t)FETCH_TABLESPACES_MAX * 2 * DIRS_PATH_SIZE)
 #define MB           UINT64_C(1000000)

@@ -4,8 +4,8 @@
 #ifndef PGBATON_CLI_KIT_REPOSITORY_ARCHIVE_SYS_H
 #define PGBATON_CLI_KIT_REPOSITORY_ARCHIVE_SYS_H
 
+#include "backup/archive.h"
 #include "cli/kit/repository/repository_sys.h"
-#include "pgctl/format/backups_archive.h"
 
 /* `backups` comes from repository_read(), and has a stanza. */
 MUST_CHECK enum status repository_read_archive(

@@ -7,9 +7,9 @@
 #ifndef PGBATON_CLI_KIT_REPOSITORY_REPOSITORY_SYS_H
 #define PGBATON_CLI_KIT_REPOSITORY_REPOSITORY_SYS_H
 
+#include "backup/pgbackrest/info_yaml.h"
 #include "base/status.h"
 #include "conf/conf.h"
-#include "pgctl/format/backups_yaml.h"
 
 struct repository {
     struct conf_backup backup;

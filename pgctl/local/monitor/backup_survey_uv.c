@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/info_yaml.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -10,7 +11,6 @@
 #include "base/time.h"
 #include "base/when.h"
 #include "conf/backup.h"
-#include "pgctl/format/backups_yaml.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/wal.h"
 

@@ -5,8 +5,8 @@
 #ifndef PGBATON_PGCTL_LOCAL_MONITOR_BACKUP_SURVEY_UV_H
 #define PGBATON_PGCTL_LOCAL_MONITOR_BACKUP_SURVEY_UV_H
 
-#include "pgctl/format/backups_program.h"
-#include "pgctl/format/backups_windows.h"
+#include "backup/pgbackrest/program.h"
+#include "backup/windows.h"
 #include "pgctl/local/local_impl_uv.h"
 
 #define SURVEY_ANSWERS_MAX 64

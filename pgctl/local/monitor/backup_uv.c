@@ -12,6 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/info_yaml.h"
+#include "backup/pgbackrest/verify.h"
+#include "backup/retention.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/clock_sys.h"
@@ -23,9 +26,6 @@
 #include "conf/backup.h"
 #include "conf/backup_speed.h"
 #include "conf/size_sys.h"
-#include "pgctl/format/backups_expiry.h"
-#include "pgctl/format/backups_verify.h"
-#include "pgctl/format/backups_yaml.h"
 #include "pgctl/format/history.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"

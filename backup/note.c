@@ -1,4 +1,4 @@
-#include "pgctl/format/backups_note.h"
+#include "backup/note.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /*
- * pgctl/format/backups_archive.h - which WAL the archive of a stanza has, and how far that leads
+ * backup/archive.h - which WAL the archive of a stanza has, and how far that leads
  * from a backup. Pure.
  */
-#ifndef PGBATON_PGCTL_FORMAT_BACKUPS_ARCHIVE_H
-#define PGBATON_PGCTL_FORMAT_BACKUPS_ARCHIVE_H
+#ifndef PGBATON_BACKUP_ARCHIVE_H
+#define PGBATON_BACKUP_ARCHIVE_H
 
-#include "pgctl/format/backups.h"
+#include "backup/catalogue.h"
 
 #define BACKUPS_RUNS_MAX 2048
 

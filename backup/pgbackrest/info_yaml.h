@@ -1,14 +1,14 @@
 /*
- * pgctl/format/backups_yaml.h - reads what `pgbackrest info --output=json` says of one stanza in
+ * backup/pgbackrest/info_yaml.h - reads what `pgbackrest info --output=json` says of one stanza in
  * one repository; see BACKUP_INFO in conf/backup.h.
  */
-#ifndef PGBATON_PGCTL_FORMAT_BACKUPS_YAML_H
-#define PGBATON_PGCTL_FORMAT_BACKUPS_YAML_H
+#ifndef PGBATON_BACKUP_PGBACKREST_INFO_YAML_H
+#define PGBATON_BACKUP_PGBACKREST_INFO_YAML_H
 
 #include <stddef.h>
 
+#include "backup/catalogue.h"
 #include "base/status.h"
-#include "pgctl/format/backups.h"
 
 #define BACKUPS_JSON_MAX ((size_t)4 << 20) /* About 5,000 backups. */
 

@@ -2,7 +2,7 @@
  * Each restore ends an era. A time is restored on the line of timelines that served at that time,
  * so each era has its own line, and its own gaps.
  */
-#include "pgctl/format/backups_windows.h"
+#include "backup/windows.h"
 
 #include <string.h>
 

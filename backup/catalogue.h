@@ -1,17 +1,17 @@
 /*
- * pgctl/format/backups.h - what a stanza of pgBackRest has, and when the next backup is due. Pure.
+ * backup/catalogue.h - what a stanza of pgBackRest has, and when the next backup is due. Pure.
  *
  * The repository is the only memory. A backup that a failover has cut off is not in it, so it is
  * still due on whichever node is the primary next.
  */
-#ifndef PGBATON_PGCTL_FORMAT_BACKUPS_H
-#define PGBATON_PGCTL_FORMAT_BACKUPS_H
+#ifndef PGBATON_BACKUP_CATALOGUE_H
+#define PGBATON_BACKUP_CATALOGUE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "backup/note.h"
 #include "conf/conf.h"
-#include "pgctl/format/backups_note.h"
 #include "pgctl/position.h"
 
 #define BACKUPS_HISTORY_MAX  16

@@ -1,4 +1,4 @@
-#include "pgctl/format/backups.h"
+#include "backup/catalogue.h"
 
 #include <stdlib.h>
 #include <string.h>

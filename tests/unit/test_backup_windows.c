@@ -2,12 +2,12 @@
  * In these tests segment N arrives in second 10 * N + 9, and has its last commit in 10 * N + 5. A
  * backup within segment N can be restored from second 10 * N + 1 on.
  */
-#include "pgctl/format/backups_windows.h"
+#include "backup/windows.h"
 
 #include <string.h>
 
-#include "pgctl/format/backups_expiry.h"
-#include "pgctl/format/backups_verify.h"
+#include "backup/pgbackrest/verify.h"
+#include "backup/retention.h"
 #include "tests/lib/test.h"
 
 #define SEGMENT   (UINT32_C(1) << 24)

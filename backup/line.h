@@ -1,15 +1,15 @@
 /*
- * cli/kit/recovery/line.h - which timeline and which backup lead to a point in time. Pure.
+ * backup/line.h - which timeline and which backup lead to a point in time. Pure.
  *
  * A restore abandons a line of timelines, and its times stay reachable in the archive. PostgreSQL's
  * history of a timeline names only its ancestors. So each restore adds a comment that says when the
  * cluster left which timeline, and hands on those of earlier restores.
  */
-#ifndef PGBATON_CLI_KIT_RECOVERY_LINE_H
-#define PGBATON_CLI_KIT_RECOVERY_LINE_H
+#ifndef PGBATON_BACKUP_LINE_H
+#define PGBATON_BACKUP_LINE_H
 
+#include "backup/archive.h"
 #include "base/text.h"
-#include "pgctl/format/backups_archive.h"
 
 /* The last timeline of the line that served at this time. `history` is that of `present`. */
 uint32_t line_at(const char *history, uint32_t present, uint64_t wall_ms);

@@ -1,11 +1,11 @@
 /*
- * pgctl/format/backups_program.h - what this machine's pgBackRest can do, how its file has set it
+ * backup/pgbackrest/program.h - what this machine's pgBackRest can do, how its file has set it
  * up, and how much room it has. Pure.
  */
-#ifndef PGBATON_PGCTL_FORMAT_BACKUPS_PROGRAM_H
-#define PGBATON_PGCTL_FORMAT_BACKUPS_PROGRAM_H
+#ifndef PGBATON_BACKUP_PGBACKREST_PROGRAM_H
+#define PGBATON_BACKUP_PGBACKREST_PROGRAM_H
 
-#include "pgctl/format/backups.h"
+#include "backup/catalogue.h"
 
 struct backups_program {
     bool annotates; /* From 2.41 on, which also verifies. */

@@ -1,4 +1,4 @@
-#include "pgctl/format/backups_program.h"
+#include "backup/pgbackrest/program.h"
 
 #include <stdlib.h>
 #include <string.h>

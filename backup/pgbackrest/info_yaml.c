@@ -2,15 +2,15 @@
  * The parser for YAML reads JSON too, and keeps the digits of a number. Jansson would refuse a
  * system identifier from 2038 on, which needs all 64 bits.
  */
-#include "pgctl/format/backups_yaml.h"
+#include "backup/pgbackrest/info_yaml.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/archive.h"
 #include "base/assert.h"
 #include "base/text.h"
 #include "conf/tree_yaml.h"
-#include "pgctl/format/backups_archive.h"
 #include "pgctl/position.h"
 
 #define TREE_BYTES_PER_BYTE 24

@@ -1,10 +1,10 @@
 /*
- * pgctl/format/backups_windows.h - from when to when a restore works. Pure.
+ * backup/windows.h - from when to when a restore works. Pure.
  */
-#ifndef PGBATON_PGCTL_FORMAT_BACKUPS_WINDOWS_H
-#define PGBATON_PGCTL_FORMAT_BACKUPS_WINDOWS_H
+#ifndef PGBATON_BACKUP_WINDOWS_H
+#define PGBATON_BACKUP_WINDOWS_H
 
-#include "pgctl/format/backups_archive.h"
+#include "backup/archive.h"
 #include "pgctl/pgctl.h"
 
 #define BACKUPS_TIMELINE_DIGITS 8 /* In `damage` a word of this length names a history file. */

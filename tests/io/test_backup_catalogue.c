@@ -1,4 +1,4 @@
-#include "pgctl/format/backups_yaml.h"
+#include "backup/pgbackrest/info_yaml.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 /*
- * pgctl/format/backups_expiry.h - which backups may expire. Pure.
+ * backup/retention.h - which backups may expire. Pure.
  *
  * pgBackRest's retention holds, with two exceptions. A repair does not count as a full backup. And
  * the last sound backup stays, with its later WAL for one more period or until room is short.
  */
-#ifndef PGBATON_PGCTL_FORMAT_BACKUPS_EXPIRY_H
-#define PGBATON_PGCTL_FORMAT_BACKUPS_EXPIRY_H
+#ifndef PGBATON_BACKUP_RETENTION_H
+#define PGBATON_BACKUP_RETENTION_H
 
-#include "pgctl/format/backups_program.h"
+#include "backup/pgbackrest/program.h"
 
 struct backups_expiry_facts {
     const struct backups *backups;

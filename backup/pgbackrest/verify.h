@@ -1,13 +1,13 @@
 /*
- * pgctl/format/backups_verify.h - reads what `pgbackrest verify` has found. Pure.
+ * backup/pgbackrest/verify.h - reads what `pgbackrest verify` has found. Pure.
  *
  * That command ends with 0 even for a damaged file, and passes a segment that is missing. Its
  * summary names the damaged backups, and only its log names the damaged segments.
  */
-#ifndef PGBATON_PGCTL_FORMAT_BACKUPS_VERIFY_H
-#define PGBATON_PGCTL_FORMAT_BACKUPS_VERIFY_H
+#ifndef PGBATON_BACKUP_PGBACKREST_VERIFY_H
+#define PGBATON_BACKUP_PGBACKREST_VERIFY_H
 
-#include "pgctl/format/backups.h"
+#include "backup/catalogue.h"
 
 /* Begin with zeros, and with the present time in the note. */
 struct backups_verify {

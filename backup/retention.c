@@ -1,4 +1,4 @@
-#include "pgctl/format/backups_expiry.h"
+#include "backup/retention.h"
 
 #include "base/number.h"
 #include "conf/backup.h"

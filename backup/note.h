@@ -1,10 +1,10 @@
 /*
- * pgctl/format/backups_note.h - what the cluster notes in the annotations of its backups. Pure.
+ * backup/note.h - what the cluster notes in the annotations of its backups. Pure.
  *
  * Annotations work on each kind of repository, and outlive every node.
  */
-#ifndef PGBATON_PGCTL_FORMAT_BACKUPS_NOTE_H
-#define PGBATON_PGCTL_FORMAT_BACKUPS_NOTE_H
+#ifndef PGBATON_BACKUP_NOTE_H
+#define PGBATON_BACKUP_NOTE_H
 
 #include <stdint.h>
 

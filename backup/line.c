@@ -1,4 +1,4 @@
-#include "cli/kit/recovery/line.h"
+#include "backup/line.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "pgctl/format/backups_verify.h"
+#include "backup/pgbackrest/verify.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
+#include "backup/line.h"
 #include "base/attr.h"
-#include "cli/kit/recovery/line.h"
 
 #define SECOND UINT64_C(1000)
 

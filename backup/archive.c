@@ -1,4 +1,4 @@
-#include "pgctl/format/backups_archive.h"
+#include "backup/archive.h"
 
 #include <stdlib.h>
 #include <string.h>
