@@ -1,34 +1,10 @@
 #include "backup/archive.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/number.h"
-#include "conf/backup.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/wal.h"
-
-#define TIME_KEY "\"time\":"
-
-void backups_add_listing(
-    struct text *out, const struct conf_backup *conf, const struct backups *backups)
-{
-    backup_add_command(out, conf, NULL);
-    text_addf(
-        out, BACKUP_QUIET " --repo=1 --recurse --sort=asc --output=json repo-ls archive/%s/",
-        conf->stanza);
-    backup_add_quoted(out, backups->archive_id);
-}
-
-void backups_add_history(
-    struct text *out, const struct conf_backup *conf, const struct backups *backups,
-    uint32_t timeline)
-{
-    backup_add_command(out, conf, NULL);
-    text_addf(out, BACKUP_QUIET " --repo=1 repo-get archive/%s/", conf->stanza);
-    backup_add_quoted(out, backups->archive_id);
-    text_addf(out, "/%08X.history", (unsigned)timeline);
-}
 
 uint64_t backups_segment_lsn(const char *name, uint32_t segment_bytes)
 {
@@ -38,66 +14,79 @@ uint64_t backups_segment_lsn(const char *name, uint32_t segment_bytes)
     return wal_segment_parse(name, shape, &at.timeline, &at.lsn) ? at.lsn : 0;
 }
 
-static void add_segment(
-    struct backups_archive *archive, const char *name, uint64_t wall_ms, bool is_damaged)
+void backups_archive_init(struct backups_archive *archive, uint32_t segment_bytes)
 {
-    struct backups_run *run = &archive->runs[archive->run_count == 0 ? 0 : archive->run_count - 1];
-    const uint64_t lsn = backups_segment_lsn(name, archive->segment_bytes);
-    uint32_t timeline = 0;
-
-    if (!wal_segment_timeline(name, &timeline)) {
-        return;
-    }
-    if (run->timeline != timeline || run->end_lsn != lsn || run->is_damaged != is_damaged) {
-        run = &archive->runs[archive->run_count++];
-        *run =
-            (struct backups_run){.timeline = timeline, .is_damaged = is_damaged, .begin_lsn = lsn};
-    }
-    run->end_lsn = lsn + archive->segment_bytes;
-    run->arrived_wall_ms = wall_ms;
+    archive->segment_bytes = segment_bytes;
+    archive->overflow = false;
+    archive->run_count = 0;
+    archive->history_count = 0;
 }
 
-/* An entry is like ,"FOLDER/SEGMENT-CHECKSUM.gz":{"type":"file","size":4777,"time":1798791237 */
-static void read_entry(struct backups_archive *archive, const struct backups *backups)
+static bool begins_later(const struct backups_run *run, const struct backups_run *other)
 {
-    const char *entry = archive->piece.text;
-    const char *path = entry + strspn(entry, "{,\" \n");
-    const char *time = strstr(entry, TIME_KEY);
-    const bool is_empty = strstr(entry, "\"size\":0,") != NULL;
-    char name[BACKUPS_SEGMENT_SIZE];
-
-    archive->has_ended = path[0] == '\0';
-    archive->overflow = u64_max(archive->run_count, archive->history_count) == BACKUPS_RUNS_MAX;
-    if (archive->overflow || time == NULL || strstr(entry, ".tmp\"") != NULL) {
-        return;
+    if (run->timeline != other->timeline) {
+        return run->timeline > other->timeline;
     }
-    if (!is_empty && strspn(path, BACKUPS_HEX) == 8 && text_starts_with(path + 8, ".history\"")) {
-        archive->histories[archive->history_count++] = (uint32_t)strtoul(path, NULL, 16);
-    } else if (backups_read_segment(path, name)) {
-        /* The listing drops the part of a second. */
-        add_segment(
-            archive, name, strtoull(time + strlen(TIME_KEY), NULL, 10) * 1000 + 999,
-            is_empty || backups_note_has(&backups->verified, name));
-    }
+    return run->begin_lsn > other->begin_lsn;
 }
 
-void backups_archive_read(
-    struct backups_archive *archive, const struct backups *backups, const char *bytes, size_t count)
+/* Makes `run` longer, if `next` continues it. */
+static bool join(struct backups_run *run, const struct backups_run *next)
 {
-    archive->segment_bytes = backups->segment_bytes;
-    for (size_t i = 0; i < count; i++) {
-        if (backups_piece_ends(&archive->piece, bytes[i], '}')) {
-            read_entry(archive, backups);
+    if (run->timeline != next->timeline || run->end_lsn != next->begin_lsn ||
+        run->is_damaged != next->is_damaged) {
+        return false;
+    }
+    run->end_lsn = next->end_lsn;
+    run->arrived_wall_ms = next->arrived_wall_ms;
+    return true;
+}
+
+static void add_run(struct backups_archive *archive, const struct backups_run *run)
+{
+    struct backups_run *runs = archive->runs;
+    uint32_t at = archive->run_count;
+
+    while (at > 0 && begins_later(&runs[at - 1], run)) {
+        at--;
+    }
+    if (at > 0 && runs[at - 1].timeline == run->timeline && runs[at - 1].end_lsn > run->begin_lsn) {
+        return;
+    }
+    if (at == 0 || !join(&runs[at - 1], run)) {
+        if (archive->run_count == BACKUPS_RUNS_MAX) {
+            archive->overflow = true;
+            return;
         }
+        memmove(runs + at + 1, runs + at, (archive->run_count - at) * sizeof *runs);
+        archive->run_count++;
+        runs[at++] = *run;
+    }
+    if (at < archive->run_count && join(&runs[at - 1], &runs[at])) {
+        archive->run_count--;
+        memmove(runs + at, runs + at + 1, (archive->run_count - at) * sizeof *runs);
     }
 }
 
-const char *backups_archive_why_unusable(const struct backups_archive *archive)
+void backups_archive_add_segment(
+    struct backups_archive *archive, const char *name, uint64_t arrived_wall_ms, bool is_damaged)
 {
-    if (archive->overflow) {
-        return "the archive has too many timelines or gaps to list them; let old backups expire";
+    const struct wal_shape shape = {.segment_bytes = archive->segment_bytes};
+    struct backups_run run = {.is_damaged = is_damaged, .arrived_wall_ms = arrived_wall_ms};
+
+    if (wal_segment_parse(name, shape, &run.timeline, &run.begin_lsn)) {
+        run.end_lsn = run.begin_lsn + archive->segment_bytes;
+        add_run(archive, &run);
     }
-    return archive->has_ended ? NULL : "the listing of the archive is cut off, or has a new form";
+}
+
+void backups_archive_add_history(struct backups_archive *archive, uint32_t timeline)
+{
+    if (archive->history_count == BACKUPS_RUNS_MAX) {
+        archive->overflow = true;
+    } else if (!backups_archive_has_history(archive, timeline)) {
+        archive->histories[archive->history_count++] = timeline;
+    }
 }
 
 bool backups_archive_has_history(const struct backups_archive *archive, uint32_t timeline)
@@ -139,7 +128,7 @@ static void follow(
 
 struct backups_reach backups_reach(
     const struct backups_archive *archive, const struct backups_item *item, uint32_t timeline,
-    const char *history)
+    const char *history, bool has_history)
 {
     const uint32_t bytes = archive->segment_bytes;
     struct backups_reach reach = {.end.lsn = backups_segment_lsn(item->start_segment, bytes)};
@@ -154,12 +143,25 @@ struct backups_reach backups_reach(
     }
     part.timeline = timeline;
     part.end_lsn = UINT64_MAX;
-    follow(
-        archive, part, item->timeline == timeline || backups_archive_has_history(archive, timeline),
-        &reach);
+    follow(archive, part, item->timeline == timeline || has_history, &reach);
     part = (struct backups_run){.timeline = item->timeline, .end_lsn = UINT64_MAX};
     follow(archive, part, true, &own);
     reach.is_consistent =
         u64_max(reach.end.lsn, own.end.lsn) > backups_segment_lsn(item->stop_segment, bytes);
     return reach;
+}
+
+bool backups_gap_is_expiry(const struct backups *backups, const struct backups_reach *reach)
+{
+    const uint32_t bytes = backups->segment_bytes;
+    bool follows_one = false;
+    bool precedes_one = false;
+
+    for (uint32_t i = 0; i < backups->count; i++) {
+        const struct backups_item *item = &backups->items[i];
+
+        follows_one |= backups_segment_lsn(item->stop_segment, bytes) + bytes == reach->end.lsn;
+        precedes_one |= backups_segment_lsn(item->start_segment, bytes) == reach->resume_lsn;
+    }
+    return follows_one && precedes_one;
 }

@@ -9,6 +9,11 @@
 
 #define BACKUPS_RUNS_MAX 2048
 
+/* The name of a folder has a timeline, and the upper half of the LSNs of its segments. */
+#define BACKUPS_FOLDER_DIGITS   16
+#define BACKUPS_FOLDER_BYTES    (UINT64_C(1) << 32)
+#define BACKUPS_TIMELINE_DIGITS 8
+
 /* Segments of one timeline without a hole. */
 struct backups_run {
     uint32_t timeline;
@@ -20,30 +25,20 @@ struct backups_run {
 
 struct backups_archive {
     uint32_t segment_bytes;
-    bool has_ended;
-    bool overflow;
+    bool overflow; /* Files are left out, so nobody may rely on the rest. */
     uint32_t run_count;
-    struct backups_run runs[BACKUPS_RUNS_MAX];
+    struct backups_run runs[BACKUPS_RUNS_MAX]; /* In the order of their names. */
     uint32_t history_count;
-    uint32_t histories[BACKUPS_RUNS_MAX]; /* The timelines that have a history file, in order. */
-    struct backups_piece piece;
+    uint32_t histories[BACKUPS_RUNS_MAX]; /* The timelines that have a history file. */
 };
 
-/* These add the commands that list the archive, and that print the history of a timeline. */
-void backups_add_listing(
-    struct text *out, const struct conf_backup *conf, const struct backups *backups);
-void backups_add_history(
-    struct text *out, const struct conf_backup *conf, const struct backups *backups,
-    uint32_t timeline);
+/* Empties the archive. This touches little of its memory. */
+void backups_archive_init(struct backups_archive *archive, uint32_t segment_bytes);
 
-/* Reads the next bytes of the listing into an `archive` that was zeroed before the first ones. A
- * segment counts as damaged if it is empty, or if the last verification has refused it. */
-void backups_archive_read(
-    struct backups_archive *archive, const struct backups *backups, const char *bytes,
-    size_t count);
-
-/* NULL if the whole listing was read. Otherwise the text says why nobody may rely on it. */
-const char *backups_archive_why_unusable(const struct backups_archive *archive);
+/* These take files in any order. What the archive has already is not added again. */
+void backups_archive_add_segment(
+    struct backups_archive *archive, const char *name, uint64_t arrived_wall_ms, bool is_damaged);
+void backups_archive_add_history(struct backups_archive *archive, uint32_t timeline);
 
 bool backups_archive_has_history(const struct backups_archive *archive, uint32_t timeline);
 
@@ -57,10 +52,14 @@ struct backups_reach {
 };
 
 /* How far a recovery gets from `item` towards the timeline with this history. The backup must lead
- * there; see backups_lead_to(). */
+ * there; see backups_lead_to(). The recovery enters that timeline only if it `has_history` too. */
 struct backups_reach backups_reach(
     const struct backups_archive *archive, const struct backups_item *item, uint32_t timeline,
-    const char *history);
+    const char *history, bool has_history);
+
+/* True if the gap lies exactly between two backups. Expiry leaves to an old backup the segments
+ * from its start to its stop. */
+bool backups_gap_is_expiry(const struct backups *backups, const struct backups_reach *reach);
 
 /* Where the segment with this name begins; 0 if the text is no such name. */
 uint64_t backups_segment_lsn(const char *name, uint32_t segment_bytes);

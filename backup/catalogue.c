@@ -4,14 +4,8 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "conf/backup.h"
 #include "pgctl/format/controldata.h"
 #include "pgctl/format/history.h"
-
-#define DAY_MS         UINT64_C(86400000)
-#define CLOCKS_MS      UINT64_C(600000) /* The clocks of two nodes may differ by this much. */
-#define GRACE_PER_STEP 4
-#define FOLDER_DIGITS  16
 
 uint32_t backups_place(const struct conf_backup *conf)
 {
@@ -56,13 +50,12 @@ const struct backups_item *backups_oldest(const struct backups *backups)
     return NULL;
 }
 
-static const struct backups_item *find_newest(
-    const struct backups *backups, bool is_full, bool with_repairs)
+static const struct backups_item *find_newest(const struct backups *backups, bool is_full)
 {
     for (uint32_t i = backups->count; i > 0; i--) {
         const struct backups_item *item = &backups->items[i - 1];
 
-        if (item->is_current && (item->is_full || !is_full) && (with_repairs || !item->is_repair)) {
+        if (item->is_current && (item->is_full || !is_full)) {
             return item;
         }
     }
@@ -71,12 +64,12 @@ static const struct backups_item *find_newest(
 
 const struct backups_item *backups_newest(const struct backups *backups)
 {
-    return find_newest(backups, false, true);
+    return find_newest(backups, false);
 }
 
 const struct backups_item *backups_newest_full(const struct backups *backups)
 {
-    return find_newest(backups, true, true);
+    return find_newest(backups, true);
 }
 
 const struct backups_item *backups_newest_foreign(const struct backups *backups, uint32_t cluster)
@@ -123,91 +116,6 @@ void backups_mark_broken(struct backups *backups)
     }
 }
 
-/* A broken backup may lack its manifest, and then takes no annotation. */
-void backups_add_annotate(
-    struct text *out, const struct conf_backup *conf, const struct backups *backups)
-{
-    const struct backups_item *chosen = backups_oldest(backups);
-
-    for (uint32_t i = 0; i < backups->count; i++) {
-        if (backups->items[i].is_current && !backups->items[i].is_broken) {
-            chosen = &backups->items[i];
-        }
-    }
-    backup_add_command(out, conf, NULL);
-    backup_add_option(out, "set", chosen->label);
-    backups_add_note(out, BACKUPS_VERIFIED, &backups->verified);
-    backups_add_note(out, BACKUPS_DAMAGE, &backups->damage);
-    text_add(out, BACKUP_QUIET " --repo=1 annotate");
-}
-
-enum backups_need backups_find_need(const struct backups *backups)
-{
-    const struct backups_item *full = backups_newest_full(backups);
-    const struct backups_item *newest = backups_newest(backups);
-    char word[BACKUPS_LABEL_SIZE];
-
-    if (newest == NULL || full == NULL || full->is_broken || full->lacks_wal) {
-        return BACKUPS_NEED_FULL;
-    }
-    for (const char *words = backups->damage.words; backups_note_next(&words, word, sizeof word);) {
-        if (backups_first_wall_ms(full) <= backups->damage.wall_ms &&
-            strcmp(word, strchr(word, '-') != NULL ? full->label : full->start_segment) >= 0) {
-            return BACKUPS_NEED_FULL;
-        }
-    }
-    return backups_first_wall_ms(newest) <= backups->damage.wall_ms ? BACKUPS_NEED_ANY
-                                                                    : BACKUPS_NEED_NONE;
-}
-
-bool backups_may_repair(const struct backups *backups, uint64_t now_wall_ms)
-{
-    for (uint32_t i = 0; i < backups->count; i++) {
-        if (backups->items[i].is_repair && now_wall_ms < backups->items[i].stop_wall_ms + DAY_MS) {
-            return false;
-        }
-    }
-    return true;
-}
-
-uint64_t backups_due_wall_ms(
-    const struct backups *backups, const struct conf_backup *conf, uint64_t now_wall_ms)
-{
-    const struct backups_item *newest = backups_newest(backups);
-    const uint64_t step_ms = (uint64_t)conf->every_ms;
-    const uint64_t phase_ms = (uint64_t)conf->at_ms % step_ms;
-
-    if (newest == NULL) {
-        return 0;
-    }
-    if (newest->stop_wall_ms > now_wall_ms + CLOCKS_MS) {
-        return now_wall_ms; /* A wrong clock must not put off all backups until its time comes. */
-    }
-    return (newest->stop_wall_ms + step_ms - phase_ms) / step_ms * step_ms + phase_ms;
-}
-
-bool backups_are_overdue(
-    const struct backups *backups, const struct conf_backup *conf, uint64_t now_wall_ms)
-{
-    const struct backups_item *full = backups_newest_full(backups);
-    const uint64_t part_ms = (uint64_t)conf->every_ms / GRACE_PER_STEP;
-
-    return full != NULL && now_wall_ms > backups_due_wall_ms(backups, conf, now_wall_ms) +
-                                             (part_ms < DAY_MS ? part_ms : DAY_MS) +
-                                             2 * (full->stop_wall_ms - full->start_wall_ms);
-}
-
-/* Half a step earlier counts too, or the full backup would come a day later each week. */
-bool backups_want_full(
-    const struct backups *backups, const struct conf_backup *conf, uint64_t now_wall_ms)
-{
-    const struct backups_item *full = find_newest(backups, true, false);
-
-    return full == NULL || (backups_due_wall_ms(backups, conf, now_wall_ms) <= now_wall_ms &&
-                            full->start_wall_ms + (uint64_t)conf->full_every_ms <=
-                                now_wall_ms + (uint64_t)conf->every_ms / 2);
-}
-
 bool backups_lead_to(const struct backups_item *item, uint32_t timeline, const char *history)
 {
     struct pg_position end;
@@ -240,36 +148,4 @@ bool backups_next_left(const char **history, struct backups_left *left)
         }
     }
     return false;
-}
-
-bool backups_may_expire(const char *history, uint64_t now_wall_ms)
-{
-    for (struct backups_left left; backups_next_left(&history, &left);) {
-        if (now_wall_ms < left.wall_ms + 7 * DAY_MS) {
-            return false;
-        }
-    }
-    return true;
-}
-
-bool backups_piece_ends(struct backups_piece *piece, char byte, char end)
-{
-    if (byte == end) {
-        piece->text[piece->length] = '\0';
-        piece->length = 0;
-    } else if (piece->length + 1 < sizeof piece->text) {
-        piece->text[piece->length++] = byte;
-    }
-    return byte == end;
-}
-
-bool backups_read_segment(const char *path, char name[BACKUPS_SEGMENT_SIZE])
-{
-    if (strspn(path, BACKUPS_HEX) != FOLDER_DIGITS || path[FOLDER_DIGITS] != '/') {
-        return false;
-    }
-    path += FOLDER_DIGITS + 1;
-    text_copy_cut(name, BACKUPS_SEGMENT_SIZE, path);
-    return strspn(path, BACKUPS_HEX) == BACKUPS_SEGMENT_SIZE - 1 &&
-           path[BACKUPS_SEGMENT_SIZE - 1] == '-';
 }

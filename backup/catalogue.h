@@ -1,5 +1,5 @@
 /*
- * backup/catalogue.h - what a stanza of pgBackRest has, and when the next backup is due. Pure.
+ * backup/catalogue.h - the backups that a stanza of pgBackRest has. Pure.
  *
  * The repository is the only memory. A backup that a failover has cut off is not in it, so it is
  * still due on whichever node is the primary next.
@@ -14,6 +14,7 @@
 #include "conf/conf.h"
 #include "pgctl/position.h"
 
+#define BACKUPS_DAY_MS       UINT64_C(86400000)
 #define BACKUPS_HISTORY_MAX  16
 #define BACKUPS_SEGMENT_SIZE 25
 
@@ -37,7 +38,7 @@ struct backups_item {
     char stop_segment[BACKUPS_SEGMENT_SIZE];
     bool has_bad_pages; /* Their checksums were wrong on the node already. */
     bool is_broken;     /* The last verification has refused it, or its full backup. */
-    bool lacks_wal;     /* Only backups_find_windows() sets this. */
+    bool lacks_wal;     /* Only backups_find_damage() sets this. */
 
     /* From its annotations. Without them all of these are 0. */
     uint32_t cluster; /* The upper half of its Raft id, which `recover` keeps. */
@@ -96,45 +97,12 @@ const struct backups_item *backups_oldest_own(const struct backups *backups, uin
 /* Sets `is_broken` of each item by `verified`. */
 void backups_mark_broken(struct backups *backups);
 
-/* Adds the command that stores both notes with a backup. There must be one. */
-void backups_add_annotate(
-    struct text *out, const struct conf_backup *conf, const struct backups *backups);
-
-/* The backup that the noted damage asks for. */
-enum backups_need {
-    BACKUPS_NEED_NONE,
-    BACKUPS_NEED_ANY,
-    BACKUPS_NEED_FULL, /* A repair: the newest full backup is hit, or something after it. */
-};
-
-enum backups_need backups_find_need(const struct backups *backups);
-/* False for a day after a repair. */
-bool backups_may_repair(const struct backups *backups, uint64_t now_wall_ms);
-
 /* The first time that a recovery from this backup can reach. */
 uint64_t backups_first_wall_ms(const struct backups_item *backup);
-
-/* Since when the schedule asks for a backup. It is after `now_wall_ms` if none is due, and 0 if
- * there is no backup. */
-uint64_t backups_due_wall_ms(
-    const struct backups *backups, const struct conf_backup *conf, uint64_t now_wall_ms);
-
-/* True if a backup has been due for longer than it can take. False if there is none yet. */
-bool backups_are_overdue(
-    const struct backups *backups, const struct conf_backup *conf, uint64_t now_wall_ms);
-
-/* True if the next backup is to be a full one. One beside the schedule is not, if it can be helped,
- * because each full backup lets an older one expire. */
-bool backups_want_full(
-    const struct backups *backups, const struct conf_backup *conf, uint64_t now_wall_ms);
 
 /* False if a restore has left this backup on an abandoned timeline, so that it cannot be recovered
  * up to the present. `history` is the history file of the server's timeline. */
 bool backups_lead_to(const struct backups_item *item, uint32_t timeline, const char *history);
-
-/* False for a week after a restore. It may have gone to the wrong time, and the next try needs the
- * old backups. */
-bool backups_may_expire(const char *history, uint64_t now_wall_ms);
 
 /* A comment BACKUPS_RESTORED. */
 struct backups_left {
@@ -145,17 +113,5 @@ struct backups_left {
 
 /* Reads the next one in a history, and moves `history` behind it. False after the last one. */
 MUST_CHECK bool backups_next_left(const char **history, struct backups_left *left);
-
-/* A part of an output that is too long to be kept whole. */
-struct backups_piece {
-    char text[512];
-    size_t length;
-};
-
-/* Adds a byte. True if that is `end`, and then `text` has the beginning of what came before it. */
-MUST_CHECK bool backups_piece_ends(struct backups_piece *piece, char byte, char end);
-
-/* True if this path in the archive, "FOLDER/SEGMENT-CHECKSUM...", is that of a whole segment. */
-MUST_CHECK bool backups_read_segment(const char *path, char name[BACKUPS_SEGMENT_SIZE]);
 
 #endif

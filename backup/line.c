@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/wal.h"
 
@@ -14,25 +15,17 @@
 #define KEPT      "# pgbaton keeps timeline "
 #define KEPT_ON   " on "
 
-uint32_t line_at(const char *history, uint32_t present, uint64_t wall_ms)
+struct backups_left line_at(const char *history, uint32_t present, uint64_t wall_ms)
 {
-    uint32_t line = present;
+    struct backups_left line = {.timeline = present, .wall_ms = UINT64_MAX};
 
     /* Each restore begins a higher timeline, so the lowest one was left first. */
     for (struct backups_left left; backups_next_left(&history, &left);) {
-        line = left.wall_ms >= wall_ms && left.timeline < line ? left.timeline : line;
+        if (left.wall_ms >= wall_ms && left.timeline < line.timeline) {
+            line = left;
+        }
     }
     return line;
-}
-
-uint64_t line_end_lsn(const char *history, uint32_t timeline)
-{
-    uint64_t end_lsn = 0;
-
-    for (struct backups_left left; backups_next_left(&history, &left);) {
-        end_lsn = left.timeline == timeline ? left.end_lsn : end_lsn;
-    }
-    return end_lsn;
 }
 
 static void add_once(struct text *history, struct backups_left left)
@@ -118,43 +111,124 @@ void line_follow(
     }
 }
 
-/* A copy may have used the number of one of our timelines, at other positions. */
-static bool is_on_line(const struct line *line, const struct backups_item *backup)
+/* The next higher timeline that has a history or a backup; 0: there is none. */
+static uint32_t next_timeline(const struct backups_source *source, uint32_t timeline)
 {
-    return backup->system_id == line->system_id && backup->major == line->major &&
-           backups_lead_to(backup, line->timeline, line->history) &&
-           (backup->start_lsn == 0 ||
-            wal_history_timeline(line->history, backup->start_lsn, line->timeline) >=
-                backup->timeline);
-}
+    uint64_t next = UINT64_MAX;
 
-static bool is_usable(const struct line *line, const struct backups_item *backup)
-{
-    return !backup->is_broken && !(line->wants_sound_pages && backup->has_bad_pages) &&
-           (line->before_lsn == 0 || backup->stop_lsn <= line->before_lsn) &&
-           (line->archive == NULL ||
-            backups_reach(line->archive, backup, line->timeline, line->history).is_consistent);
-}
-
-const struct backups_item *line_choose_backup(
-    const struct line *line, const struct backups *backups, uint64_t wall_ms)
-{
-    const struct backups_item *own =
-        line->cluster == 0 ? NULL : backups_oldest_own(backups, line->cluster);
-    const struct backups_item *chosen = NULL;
-
-    for (uint32_t i = 0; i < backups->count; i++) {
-        const struct backups_item *backup = &backups->items[i];
-        const bool is_foreign =
-            own != NULL && own < backup && backup->cluster != 0 && backup->cluster != line->cluster;
-
-        if (line->before_label != NULL && text_equal(backup->label, line->before_label)) {
-            break;
-        }
-        if (!is_foreign && is_on_line(line, backup) && is_usable(line, backup) &&
-            (chosen == NULL || backups_first_wall_ms(backup) <= wall_ms)) {
-            chosen = backup;
+    for (uint32_t i = 0; i < source->archive->history_count; i++) {
+        if (source->archive->histories[i] > timeline) {
+            next = u64_min(next, source->archive->histories[i]);
         }
     }
-    return chosen;
+    for (uint32_t i = 0; i < source->backups->count; i++) {
+        const struct backups_item *item = &source->backups->items[i];
+
+        if (item->is_current && item->timeline > timeline) {
+            next = u64_min(next, item->timeline);
+        }
+    }
+    return next == UINT64_MAX ? 0 : (uint32_t)next;
+}
+
+/* The newest backup that was made on this timeline; NULL: there is none. */
+static const struct backups_item *find_backup_on(const struct backups *backups, uint32_t timeline)
+{
+    for (uint32_t i = backups->count; i > 0; i--) {
+        if (backups->items[i - 1].is_current && backups->items[i - 1].timeline == timeline) {
+            return &backups->items[i - 1];
+        }
+    }
+    return NULL;
+}
+
+static bool has_grown_since(
+    const struct backups_archive *archive, uint32_t timeline, uint64_t wall_ms)
+{
+    for (uint32_t i = 0; i < archive->run_count; i++) {
+        if (archive->runs[i].timeline == timeline && archive->runs[i].arrived_wall_ms > wall_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The cluster may have begun a timeline while nothing was archived, or by a restore by hand. Then
+ * only a backup shows that it went on there. `maker` has made the backups before. */
+static bool goes_on_with(
+    const struct backups_source *source, const struct line_seen *seen, uint32_t maker,
+    const struct backups_item *item)
+{
+    const struct backups_archive *archive = source->archive;
+    const uint64_t lsn = backups_segment_lsn(item->start_segment, archive->segment_bytes);
+    const bool has_history = backups_archive_has_history(archive, item->timeline);
+
+    backups_source_list(source, seen->timeline, lsn, UINT64_MAX);
+    if (maker != 0 && item->cluster != 0) {
+        return item->cluster == maker && !(seen->is_node && has_history) &&
+               !has_grown_since(archive, seen->timeline, backups_first_wall_ms(item));
+    }
+    return !has_history && !seen->is_node && has_ended_at(seen, archive, lsn);
+}
+
+static void follow_history(
+    const struct backups_source *source, struct line_seen *seen, uint32_t timeline)
+{
+    const char *history = backups_source_history(source, timeline);
+    const char *rest = history;
+
+    if (history == NULL) {
+        return;
+    }
+    for (struct pg_position end; history_next_end(&rest, &end);) {
+        if (end.timeline == seen->timeline) {
+            backups_source_list(source, end.timeline, end.lsn - 1, UINT64_MAX);
+        }
+    }
+    line_follow(seen, source->archive, timeline, history);
+}
+
+static struct line_seen find_beginning(const struct backups_source *source, uint32_t highest)
+{
+    const struct backups_item *oldest = backups_oldest(source->backups);
+    const struct pg_position end = source->node_end;
+
+    if (end.timeline != 0 && end.timeline <= highest) {
+        return (struct line_seen){.timeline = end.timeline, .lsn = end.lsn, .is_node = true};
+    }
+    if (oldest != NULL && oldest->timeline != 0) {
+        return (struct line_seen){.timeline = oldest->timeline};
+    }
+    return (struct line_seen){.timeline = 1};
+}
+
+uint32_t line_find_last(const struct backups_source *source, uint32_t highest)
+{
+    struct line_seen seen = find_beginning(source, highest);
+    const char *history;
+    uint32_t maker = 0;
+
+    if (seen.timeline > highest) {
+        return 0;
+    }
+    if (source->archive == NULL) {
+        return seen.timeline;
+    }
+    history = backups_source_history(source, seen.timeline);
+    seen.namer = history == NULL ? 0 : history_cluster(history);
+    for (uint32_t at = seen.timeline; at != 0 && at <= highest; at = next_timeline(source, at)) {
+        const struct backups_item *item = find_backup_on(source->backups, at);
+
+        if (seen.timeline != at && backups_archive_has_history(source->archive, at)) {
+            follow_history(source, &seen, at);
+        }
+        if (seen.timeline != at && item != NULL && goes_on_with(source, &seen, maker, item)) {
+            seen.timeline = at;
+            seen.lsn = 0;
+        }
+        if (seen.timeline == at && item != NULL && item->cluster != 0) {
+            maker = item->cluster;
+        }
+    }
+    return seen.timeline;
 }

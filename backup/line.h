@@ -1,5 +1,5 @@
 /*
- * backup/line.h - which timeline and which backup lead to a point in time. Pure.
+ * backup/line.h - on which line of timelines a cluster has served. Pure.
  *
  * A restore abandons a line of timelines, and its times stay reachable in the archive. PostgreSQL's
  * history of a timeline names only its ancestors. So each restore adds a comment that says when the
@@ -8,17 +8,15 @@
 #ifndef PGBATON_BACKUP_LINE_H
 #define PGBATON_BACKUP_LINE_H
 
-#include "backup/archive.h"
+#include "backup/source.h"
 #include "base/text.h"
 
-/* The last timeline of the line that served at this time. `history` is that of `present`. */
-uint32_t line_at(const char *history, uint32_t present, uint64_t wall_ms);
+/* The last timeline of the line that served at this time, and when a restore has left it. That is
+ * UINT64_MAX for the line of `present`, whose history is given. */
+struct backups_left line_at(const char *history, uint32_t present, uint64_t wall_ms);
 
 /* Adds the comments that a new history lacks: those of `left_history`, and one for its timeline. */
 void line_add_left(struct text *history, const char *left_history, struct backups_left last);
-
-/* Where a restore has stopped this timeline; 0: not known. */
-uint64_t line_end_lsn(const char *history, uint32_t timeline);
 
 /* Adds the comment that this node keeps the data of that timeline. Only PostgreSQL hands it on, so
  * the data that an undo brings back have the comments of the restores before. */
@@ -29,19 +27,6 @@ uint32_t line_last_kept(const char *history, char *node, size_t size);
 
 /* That of the archive's last segment, if it is higher than `present`. */
 uint32_t line_highest(const struct backups *backups, uint32_t present);
-
-struct line {
-    uint64_t system_id;
-    uint32_t major;
-    uint32_t timeline;
-    const char *history;
-    /* Each of the others may be 0, and narrows the choice of a backup. */
-    const struct backups_archive *archive; /* The backup's own WAL must be there. */
-    uint32_t cluster; /* Backups of others count only from before the first one of this cluster. */
-    uint64_t before_lsn;
-    const char *before_label;
-    bool wants_sound_pages;
-};
 
 /* Where a cluster was last seen, when no primary can be asked. */
 struct line_seen {
@@ -57,9 +42,8 @@ void line_follow(
     struct line_seen *seen, const struct backups_archive *archive, uint32_t timeline,
     const char *history);
 
-/* The newest backup of the line from which a recovery reaches this time. If there is none, it is
- * the oldest backup of the line, and NULL if the line has no backup. */
-const struct backups_item *line_choose_backup(
-    const struct line *line, const struct backups *backups, uint64_t wall_ms);
+/* The last timeline up to `highest` on which the cluster wrote, as far as the repository and the
+ * files of this node tell. 0: they begin behind `highest`. */
+uint32_t line_find_last(const struct backups_source *source, uint32_t highest);
 
 #endif

@@ -1,11 +1,9 @@
 #include "backup/note.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/number.h"
-#include "conf/backup.h"
 
 void backups_note_add(struct backups_note *note, const char *word)
 {
@@ -58,18 +56,4 @@ void backups_note_read(struct backups_note *note, const char *value)
         text_copy(read.words, sizeof read.words, words)) {
         *note = read;
     }
-}
-
-void backups_add_note(struct text *out, const char *key, const struct backups_note *note)
-{
-    if (note->wall_ms != 0) {
-        text_addf(out, " --annotation=%s=%" PRIu64, key, note->wall_ms);
-        backup_add_quoted(out, note->words);
-    }
-}
-
-void backups_add_maker(struct text *out, uint32_t cluster, const char *node)
-{
-    text_addf(out, " --annotation=" BACKUPS_CLUSTER "=%08" PRIx32, cluster);
-    backup_add_option(out, "annotation=" BACKUPS_NODE, node);
 }

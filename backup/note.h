@@ -42,8 +42,4 @@ MUST_CHECK bool backups_note_next(const char **words, char *word, size_t size);
 /* Takes the value of an annotation, if that is well-formed and later than `note`. */
 void backups_note_read(struct backups_note *note, const char *value);
 
-/* These add options for `backup` or `annotate`. */
-void backups_add_note(struct text *out, const char *key, const struct backups_note *note);
-void backups_add_maker(struct text *out, uint32_t cluster, const char *node);
-
 #endif

@@ -1,28 +1,20 @@
 /*
- * Each restore ends an era. A time is restored on the line of timelines that served at that time,
- * so each era has its own line, and its own gaps.
+ * A plan can begin to succeed only where a backup ends or a line begins. So the walk asks for a
+ * plan at each such time, and skips those that the last plan reaches.
  */
 #include "backup/windows.h"
 
 #include <string.h>
 
+#include "backup/plan.h"
 #include "base/number.h"
-#include "pgctl/format/history.h"
-#include "pgctl/format/wal.h"
+#include "base/time.h"
 
-struct era {
-    uint32_t timeline;
-    const char *history;
-    struct pg_window time;
-    bool may_have_expired; /* Expiry explains each of its gaps so far. */
-    uint64_t end_lsn;      /* As in struct backups_left. */
-};
-
-/* Backups that lead to the same end. */
-struct stretch {
-    const struct backups_item *first;
-    const struct backups_item *last;
-    struct backups_reach reach;
+struct walk {
+    const struct backups_source *source;
+    const struct backups_damage *damage;
+    struct pg_windows windows;
+    bool ends_in_remnant; /* The last window is a backup whose later WAL has expired. */
 };
 
 /* If there are too many, the oldest window and the newest ones stay. */
@@ -34,7 +26,7 @@ static void append(struct pg_windows *windows, uint64_t from_wall_ms, uint64_t t
     if (from_wall_ms > to_wall_ms) {
         return;
     }
-    if (last != NULL && from_wall_ms <= last->to_wall_ms) {
+    if (last != NULL && from_wall_ms <= time_add(last->to_wall_ms, 1)) {
         last->to_wall_ms = u64_max(last->to_wall_ms, to_wall_ms);
         return;
     }
@@ -59,183 +51,100 @@ void backups_cut_windows(struct pg_windows *windows, uint64_t from_wall_ms, uint
     }
 }
 
-static bool is_on_its_way(const struct backups_sources *sources, struct pg_position file)
+static bool grows(const struct walk *walk, const struct backups_plan *plan)
 {
-    const struct pg_position oldest = sources->unarchived;
-
-    return oldest.timeline != 0 &&
-           (file.timeline == oldest.timeline ? file.lsn >= oldest.lsn
-                                             : file.timeline > oldest.timeline);
+    return plan->until_wall_ms == UINT64_MAX && walk->damage->growing_lsn != 0 &&
+           plan->reach.end.lsn >= walk->damage->growing_lsn;
 }
 
-/* Expiry leaves to an old backup exactly the segments from its start to its stop. */
-static bool has_expired(const struct backups *backups, const struct stretch *stretch)
+static bool is_remnant(const struct backups *backups, const struct backups_plan *plan)
 {
     const uint32_t bytes = backups->segment_bytes;
-    bool follows_one = false;
-    bool precedes_one = false;
+
+    return backups_segment_lsn(plan->backup->stop_segment, bytes) + bytes == plan->reach.end.lsn &&
+           backups_gap_is_expiry(backups, &plan->reach);
+}
+
+/* Of several remnants in a row, only the last sound one is worth a window. */
+static void add_remnant(struct walk *walk, const struct backups_item *backup)
+{
+    const uint64_t wall_ms = backups_first_wall_ms(backup);
+    struct pg_windows *windows = &walk->windows;
+
+    if (windows->count > 0 && backup->has_bad_pages) {
+        return;
+    }
+    if (walk->ends_in_remnant) {
+        windows->count--;
+    }
+    append(windows, wall_ms, wall_ms);
+    walk->ends_in_remnant = windows->items[windows->count - 1].from_wall_ms == wall_ms;
+}
+
+/* Adds the times from `wall_ms` on that this plan reaches. Returns up to when all are judged. */
+static uint64_t add_window(struct walk *walk, const struct backups_plan *plan, uint64_t wall_ms)
+{
+    uint64_t last_wall_ms;
+
+    if (grows(walk, plan)) {
+        append(&walk->windows, wall_ms, u64_max(wall_ms, walk->damage->grown_wall_ms));
+        walk->windows.is_open = true;
+        return UINT64_MAX;
+    }
+    if (wall_ms == backups_first_wall_ms(plan->backup) && is_remnant(walk->source->backups, plan)) {
+        add_remnant(walk, plan->backup);
+        return wall_ms;
+    }
+    last_wall_ms = backups_plan_last_wall_ms(walk->source, plan);
+    append(&walk->windows, wall_ms, last_wall_ms);
+    walk->ends_in_remnant = false;
+    return u64_max(wall_ms, last_wall_ms);
+}
+
+/* When the next backup after this time ends; UINT64_MAX: there is none. */
+static uint64_t next_backup_wall_ms(const struct backups *backups, uint64_t wall_ms)
+{
+    uint64_t next_wall_ms = UINT64_MAX;
 
     for (uint32_t i = 0; i < backups->count; i++) {
         const struct backups_item *item = &backups->items[i];
 
-        follows_one |=
-            backups_segment_lsn(item->stop_segment, bytes) + bytes == stretch->reach.end.lsn;
-        precedes_one |=
-            backups_segment_lsn(item->start_segment, bytes) == stretch->reach.resume_lsn;
+        if (item->is_current && !item->is_broken && !item->lacks_wal &&
+            backups_first_wall_ms(item) > wall_ms) {
+            next_wall_ms = u64_min(next_wall_ms, backups_first_wall_ms(item));
+        }
     }
-    return follows_one && precedes_one;
+    return next_wall_ms;
 }
 
-/* `next` is the first backup behind the stretch, or NULL. */
-static void end_stretch(
-    const struct backups_sources *sources, struct era *era, const struct stretch *stretch,
-    const struct backups_item *next, struct backups_windows *windows)
+/* Replay would create a tablespace in the directory that a node uses for it. */
+static void cut_new_tablespaces(const struct backups *backups, struct pg_windows *windows)
 {
-    const struct backups_reach *reach = &stretch->reach;
-    const struct wal_shape shape = {.segment_bytes = sources->archive->segment_bytes};
-    const bool is_present = era->time.to_wall_ms == UINT64_MAX;
-    const bool waits = reach->has_gap && is_on_its_way(sources, reach->end);
-    const uint64_t first_wall_ms = backups_first_wall_ms(stretch->first);
-    const uint64_t from_wall_ms = u64_max(first_wall_ms, era->time.from_wall_ms);
-    uint64_t to_wall_ms = backups_first_wall_ms(stretch->last);
-    char name[WAL_SEGMENT_NAME_SIZE];
-
-    windows->awaits_wal |= waits;
-    era->may_have_expired &= next != NULL && has_expired(sources->backups, stretch);
-    if (next == NULL && (!reach->has_gap || waits) && reach->end.lsn >= era->end_lsn) {
-        windows->shown.is_open = is_present;
-        to_wall_ms =
-            u64_max(u64_max(to_wall_ms, from_wall_ms), reach->arrived_wall_ms / 1000 * 1000);
-        to_wall_ms = is_present ? to_wall_ms : era->time.to_wall_ms;
-    } else if (era->may_have_expired) {
-        /* Of the backups without later WAL, only the last sound one is worth a window. */
-        if (windows->shown.count > 0 && stretch->first->has_bad_pages) {
-            return;
-        }
-        windows->shown.count = era->time.from_wall_ms == 0 ? 0 : windows->shown.count;
-        to_wall_ms = first_wall_ms;
-    } else {
-        /* A segment may arrive long after its last commit, so its time promises nothing. */
-        to_wall_ms = sources->find_commit(sources->owner, reach->end, era->history);
-        to_wall_ms = u64_max(to_wall_ms, first_wall_ms);
-        windows->has_ended = is_present && next == NULL;
-        /* Backups without annotations do not say why they were made. */
-        if (!waits && (next == NULL ? is_present || (reach->has_gap && era->end_lsn != 0)
-                                    : !next->follows_gap &&
-                                          (next->cluster != 0 || stretch->last->cluster != 0))) {
-            wal_segment_print(reach->end.timeline, reach->end.lsn, shape, name);
-            if (reach->lacks_history) {
-                name[BACKUPS_TIMELINE_DIGITS] = '\0';
-            }
-            backups_note_add(&windows->damage, name);
-        }
-    }
-    append(&windows->shown, from_wall_ms, u64_min(to_wall_ms, era->time.to_wall_ms));
-}
-
-static void add_era(
-    const struct backups_sources *sources, struct era *era, struct backups_windows *windows)
-{
-    const uint32_t bytes = sources->archive->segment_bytes;
-    struct stretch stretch = {.first = NULL};
-
-    for (uint32_t i = 0; i < sources->backups->count; i++) {
-        struct backups_item *item = &sources->backups->items[i];
-        struct backups_reach reach;
-
-        if (!item->is_current || item->is_broken ||
-            !backups_lead_to(item, era->timeline, era->history)) {
-            continue;
-        }
-        if (backups_segment_lsn(item->stop_segment, bytes) < stretch.reach.end.lsn) {
-            stretch.last = item;
-            continue;
-        }
-        reach = backups_reach(sources->archive, item, era->timeline, era->history);
-        item->lacks_wal = !reach.is_consistent;
-        if (item->lacks_wal && is_on_its_way(sources, reach.end)) {
-            windows->awaits_wal = true;
-        } else if (item->lacks_wal) {
-            backups_note_add(&windows->damage, item->label);
-        } else if (stretch.first == NULL || stretch.reach.has_gap) {
-            if (stretch.first != NULL) {
-                end_stretch(sources, era, &stretch, item, windows);
-            }
-            stretch = (struct stretch){.first = item, .last = item, .reach = reach};
-        }
-    }
-    if (stretch.first != NULL) {
-        end_stretch(sources, era, &stretch, NULL, windows);
-    }
-}
-
-/* The era that was in effect just after this time. Each restore begins a higher timeline. */
-static struct era find_era(const struct backups_sources *sources, uint64_t wall_ms)
-{
-    struct era era = {
-        sources->timeline, sources->history, {0, UINT64_MAX},
-          true, 0
-    };
-    const char *text = sources->history;
-
-    for (struct backups_left left; backups_next_left(&text, &left);) {
-        if (left.wall_ms > wall_ms && left.timeline < era.timeline) {
-            era.timeline = left.timeline;
-            era.time.to_wall_ms = left.wall_ms;
-            era.end_lsn = left.end_lsn;
-        }
-    }
-    if (era.timeline != sources->timeline) {
-        era.history = sources->read_history(sources->owner, era.timeline);
-    }
-    return era;
-}
-
-static uint32_t find_foreign_timeline(const struct backups_sources *sources)
-{
-    const struct backups_archive *archive = sources->archive;
-    const char *archived = sources->read_history(sources->owner, sources->timeline);
-
-    if (archived[0] != '\0' && sources->history[0] != '\0' &&
-        !history_is_same(archived, sources->history)) {
-        return sources->timeline;
-    }
-    for (uint32_t i = 0; i < archive->history_count; i++) {
-        if (archive->histories[i] > sources->timeline) {
-            return archive->histories[i];
-        }
-    }
-    return 0;
-}
-
-void backups_find_windows(const struct backups_sources *sources, struct backups_windows *windows)
-{
-    const struct backups *backups = sources->backups;
-    const struct backups_item *oldest = backups_oldest(backups);
-
-    *windows = (struct backups_windows){
-        .shown.are_known = true, .foreign_timeline = find_foreign_timeline(sources)};
-    /* The newest damage comes first, because the note has no room for all. */
-    for (uint32_t i = backups->count; i > 0; i--) {
-        const struct backups_item *item = &backups->items[i - 1];
-
-        if (item->is_current && backups_note_has(&backups->verified, item->label)) {
-            backups_note_add(&windows->damage, item->label);
-        }
-    }
-    for (uint64_t wall_ms = 0; oldest != NULL && wall_ms != UINT64_MAX;) {
-        struct era era = find_era(sources, u64_max(wall_ms, oldest->stop_wall_ms));
-
-        era.time.from_wall_ms = wall_ms;
-        add_era(sources, &era, windows);
-        wall_ms = era.time.to_wall_ms;
-    }
     for (uint32_t i = 0; i < backups->count; i++) {
         const struct backups_item *item = &backups->items[i];
 
         if (item->tablespace_wall_ms != 0) {
-            backups_cut_windows(
-                &windows->shown, item->tablespace_wall_ms, backups_first_wall_ms(item));
+            backups_cut_windows(windows, item->tablespace_wall_ms, backups_first_wall_ms(item));
         }
     }
+}
+
+struct pg_windows backups_find_windows(
+    const struct backups_source *source, const struct backups_damage *damage)
+{
+    struct walk walk = {.source = source, .damage = damage, .windows.are_known = true};
+    uint64_t wall_ms = next_backup_wall_ms(source->backups, 0);
+
+    while (wall_ms < UINT64_MAX / 1000) {
+        const struct backups_target target = {.kind = BACKUPS_TO_TIME, .wall_us = wall_ms * 1000};
+        const struct backups_plan plan = backups_plan(source, &target);
+
+        if (plan.verdict == BACKUPS_RESTORES) {
+            wall_ms = add_window(&walk, &plan, wall_ms);
+        }
+        wall_ms =
+            u64_min(next_backup_wall_ms(source->backups, wall_ms), time_add(plan.until_wall_ms, 1));
+    }
+    cut_new_tablespaces(source->backups, &walk.windows);
+    return walk.windows;
 }

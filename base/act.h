@@ -21,6 +21,9 @@
 /* The beginning or the end of an outage that pgctl/effects/ has found on the primary. */
 #define ACT_OUTAGE "outage"
 
+/* Backups have left the repository. */
+#define ACT_EXPIRY "expiry"
+
 /* `epoch` is that of act_log_crash(), and else 0. */
 typedef void act_sink(void *owner, const char *kind, uint64_t epoch, const char *message);
 

@@ -356,6 +356,7 @@ struct conf_backup {
     const char *stanza;    /* NULL: the daemon makes no backups. */
     const char *directory; /* NULL: pgBackRest's file names the repository. */
     int64_t keep;          /* CONF_UNSET: that file says when backups expire. */
+    int64_t keep_days;     /* 0: only the count decides. */
     int64_t every_ms;
     const char *at;
     int64_t at_ms; /* The same, since midnight in UTC. */

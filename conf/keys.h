@@ -654,6 +654,9 @@
     X("auto_backup.keep", "", COUNT, backup.keep, "1..9999999", NULL, "2", RELOAD,                 \
       "This many full backups are kept, with all later backups and WAL. Without it, "              \
       "pgbackrest.conf says what expires.")                                                        \
+    X("auto_backup.keep_days", "", COUNT, backup.keep_days, "0..36500", "0", NULL, RELOAD,         \
+      "A restore can go back at least this many days, even if that takes more full backups than "  \
+      "auto_backup.keep. These expire early if their volume is nearly full. `setup` sets 7.")      \
     X("auto_backup.every", "", SECONDS, backup.every_ms, "10..31536000", "24h", NULL, RELOAD,      \
       "A backup is due this often.")                                                               \
     X("auto_backup.at", "", TEXT, backup.at, "", "02:00", NULL, RELOAD,                            \

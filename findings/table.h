@@ -401,6 +401,10 @@ ROW(BACKUP_READ_ONLY, BACKUP, WARNING, 0,
     "mount the volume for writing, and give that user the same ID on all nodes")
 ROW(BACKUP_REPOSITORY_HANGS, BACKUP, WARNING, 0,
     "the repository of the backups does not answer", "see whether its server runs")
+ROW(BACKUP_STANZA_BROKEN, BACKUP, WARNING, 0,
+    "the stanza {stanza} has lost archive.info or backup.info, so neither backups nor restores work",
+    "put that file back if you have a copy; otherwise run " CTL("backup enable --stanza NEW")
+    " on each node, with a new name")
 ROW(BACKUP_REPOSITORY_FAILS, BACKUP, WARNING, 0,
     "pgBackRest cannot read the repository of the backups: {reason}" PRIVATE("{error}"), "")
 ROW(BACKUP_REPOSITORY_DIFFERS, BACKUP, WARNING, 0,
@@ -438,9 +442,24 @@ ROW(BACKUP_ROOM_SHORT, BACKUP, WARNING, 0,
 ROW(BACKUP_OVERDUE, BACKUP, WARNING, 0,
     "a backup is overdue, because the last one is of {time}",
     "if the cluster is paused, resume it; otherwise the daemon's log says what pgBackRest does")
+ROW(BACKUP_FULL_OVERDUE, BACKUP, WARNING, 0,
+    "a full backup is overdue, because the last one is of {time}, so nothing expires",
+    "if the cluster is paused, resume it; if a timer of yours keeps pgBackRest busy, run it less "
+    "often")
 ROW(ARCHIVE_OVERDUE, BACKUP, WARNING, 0,
     "WAL has waited for the archive for 15 minutes, so it fills the disk and no restore has it",
     "if the repository works and is only slow, set archive-async in pgbackrest.conf")
+ROW(BACKUP_REACH_SHORT, BACKUP, NOTE, 0,
+    "restores go back less than the {days} days of auto_backup.keep_days, because the volume of "
+    "the backups was nearly full", "enlarge it, or lower that key")
+ROW(BACKUP_OTHER_REPOSITORY, BACKUP, NOTE, 0,
+    "repo{*number} of pgbackrest.conf gets all WAL, but the daemon makes no backup there, and lets "
+    "nothing expire",
+    "keep a timer on each node that runs " CTL("pgbackrest --repo={number} --expire-auto --type=full backup")
+    "; it succeeds on the primary")
+ROW(BACKUP_OPTION_IGNORED, BACKUP, NOTE, 0,
+    "pgBackRest warns of its settings: {warning}" PRIVATE("{words}"),
+    "correct pgbackrest.conf or its variables, because that option has no effect")
 ROW(NO_BACKUP_YET, BACKUP, NOTE, 0, "the first backup has not been made yet", "")
 ROW(ARCHIVE_DISCARDS, BACKUP, NOTE, 0,
     "its archive_command only reports success, so no WAL reaches an archive",

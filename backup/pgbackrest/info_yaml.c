@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "backup/archive.h"
+#include "backup/pgbackrest/output.h"
 #include "base/assert.h"
 #include "base/text.h"
 #include "conf/tree_yaml.h"
@@ -216,9 +217,10 @@ static enum status read_stanza(const struct node *stanza, struct backups *backup
     }
 }
 
-enum status backups_parse(const char *json, size_t size, struct backups *backups, struct err *err)
+enum status backups_parse(const char *output, size_t size, struct backups *backups, struct err *err)
 {
     const size_t tree_bytes = TREE_BYTES_LEAST + size * TREE_BYTES_PER_BYTE;
+    const char *answer = backups_skip_warnings(output);
     struct node *root = NULL;
     struct tree tree;
     enum status status;
@@ -228,10 +230,11 @@ enum status backups_parse(const char *json, size_t size, struct backups *backups
     if (size >= BACKUPS_JSON_MAX) {
         return ERR(err, FULL, "the stanza has too many backups to list them; let old ones expire");
     }
+    size -= (size_t)(answer - output);
     memory = malloc(tree_bytes);
     ASSERT(memory != NULL);
     tree_init(&tree, memory, tree_bytes);
-    status = tree_yaml_parse(&tree, json, size, NULL, &root, err) == STATUS_OK &&
+    status = tree_yaml_parse(&tree, answer, size, NULL, &root, err) == STATUS_OK &&
                      root->kind == NODE_LIST && root->count == 1
                  ? read_stanza(root->first, backups, err)
                  : refuse_form(err);

@@ -3,100 +3,235 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "conf/backup.h"
+#include "backup/pgbackrest/call.h"
+#include "backup/pgbackrest/output.h"
+#include "base/assert.h"
 
-#define VERSION_2        "pgBackRest 2."
-#define FIRST_ANNOTATING 41
-#define HELP             "' option help"
-#define CURRENT          "\ncurrent:"
-#define ROOM             "\nroom "
+#define NAME      "pgBackRest "
+#define RETENTION "repo-retention-full"
+#define SEVERAL   "<multi>"
 
-void backups_add_program(struct text *out, const struct conf_backup *conf)
+/* --- Versions --- */
+
+/* The newest PostgreSQL comes first. */
+static const struct {
+    uint32_t major;
+    uint32_t least;
+} needs[] = {
+    {19, 60},
+    {18, 55},
+    {17, 52},
+    {16, 46},
+    {0,  33}, /* It has the option --repo. */
+};
+
+uint32_t backups_read_version(const char *output)
 {
-    text_add(out, BACKUP_PROGRAM " version || exit; ");
-    text_add(out, "for o in expire-auto repo-retention-full repo-retention-full-type; do ");
-    backup_add_command(out, conf, NULL);
-    text_add(out, " help backup $o; done; ");
-    if (conf->directory != NULL) {
-        text_add(out, "stat -f -c 'room %S %b %a' ");
-        backup_add_quoted(out, conf->directory);
-        text_add(out, "; ");
+    output = backups_skip_warnings(output);
+    if (text_starts_with(output, NAME "2.")) {
+        return (uint32_t)strtoul(output + strlen(NAME "2."), NULL, 10);
     }
-    text_add(out, "true"); /* What has failed stays unknown, and the backup says why. */
+    return text_starts_with(output, NAME) ? BACKUPS_VERSION_LATER : 0;
 }
 
-/* The value in the help with this title. "" stands for the default, and NULL for no such help. */
-static const char *find_value(const char *output, const char *title)
+uint32_t backups_least_version(uint32_t major)
 {
-    const char *help = strstr(output, title);
-    const char *next = help == NULL ? NULL : strstr(help + strlen(title), HELP);
-    const char *value = help == NULL ? NULL : strstr(help, CURRENT);
+    size_t i = 0;
 
-    if (value == NULL || (next != NULL && next < value)) {
-        return help == NULL ? NULL : "";
+    while (i + 1 < ARRAY_SIZE(needs) && needs[i].major > major) {
+        i++;
     }
-    value += strlen(CURRENT);
-    value += strspn(value, " \n");
-    return text_starts_with(value, "repo1: ") ? value + strlen("repo1: ") : value;
+    return needs[i].least;
 }
 
-struct backups_program backups_read_program(const char *output)
+bool backups_knows_major(uint32_t major)
 {
-    const char *expires = find_value(output, "'expire-auto" HELP);
-    const char *retention = find_value(output, "-retention-full" HELP);
-    const char *type = find_value(output, "-retention-full-type" HELP);
-    const char *room = strstr(output, ROOM);
-    struct backups_program program = {
-        .annotates = text_starts_with(output, VERSION_2)
-                         ? strtoul(output + strlen(VERSION_2), NULL, 10) >= FIRST_ANNOTATING
-                         : text_starts_with(output, "pgBackRest "),
-    };
-
-    if (expires != NULL && retention != NULL && type != NULL) {
-        program.retention = strtoull(retention, NULL, 10);
-        program.retains_by_days = text_starts_with(type, "time");
-        program.expires = (expires[0] == '\0' || expires[0] == 'y' || expires[0] == 't') &&
-                          (retention[0] == '\0' || program.retention != 0);
-    }
-    if (room != NULL) {
-        char *rest = NULL;
-        const uint64_t block_bytes = strtoull(room + strlen(ROOM), &rest, 10);
-
-        program.total_bytes = block_bytes * strtoull(rest, &rest, 10);
-        program.free_bytes = block_bytes * strtoull(rest, NULL, 10);
-    }
-    return program;
+    return major <= needs[0].major;
 }
 
-void backups_public_reason(const char *error, char *reason, size_t size)
-{
-    /* Such an error names only a file. */
-    static const char *const of_system[] = {
-        "Permission denied",         "No space left on device", "Disk quota exceeded",
-        "Input/output error",        "Read-only file system",   "Stale file handle",
-        "No such file or directory",
-    };
-    const char *at = error;
-    const char *quote;
-    size_t length;
+/* --- One option --- */
 
-    if (at[0] == '[') { /* The number or the name of the error. */
-        at += strcspn(at, "]");
-        at += strspn(at, "]: ");
+void backups_call_option(
+    struct backups_call *call, const struct conf_backup *conf, const char *command,
+    const char *name)
+{
+    backups_call_begin(call, conf);
+    backups_call_add(call, "help");
+    backups_call_add(call, "%s", command);
+    backups_call_add(call, "%s", name);
+}
+
+/* What follows `label` in the text; NULL if it is not there. */
+static const char *find_behind(const char *text, const char *label)
+{
+    const char *at = strstr(text, label);
+
+    return at == NULL ? NULL : at + strlen(label);
+}
+
+/* With several repositories, newer versions put a line for each below "current:". */
+const char *backups_find_own_value(const char *help)
+{
+    const char *value = find_behind(help, "\ncurrent:\n  repo1: ");
+
+    return value != NULL ? value : find_behind(help, "\ncurrent: ");
+}
+
+const char *backups_find_default_value(const char *help)
+{
+    return find_behind(help, "\ndefault: ");
+}
+
+/* --- All options --- */
+
+/* An entry of the list is like "  --NAME  what it does [current=VALUE, default=VALUE]", and may
+ * have several lines. NULL: the user has not set this option. */
+static const char *find_in_list(const char *list, const char *name)
+{
+    char head[64];
+    struct text text;
+    const char *entry;
+    const char *next;
+    const char *value;
+
+    text_init(&text, head, sizeof head);
+    text_addf(&text, "\n  --%s ", name);
+    entry = find_behind(list, head);
+    if (entry == NULL) {
+        return NULL;
     }
-    if (text_starts_with(at, "raised from ") && strstr(at, ": ") != NULL) {
-        at = strstr(at, ": ") + 2;
+    next = strstr(entry, "\n  --");
+    value = find_behind(entry, "[current=");
+    return value != NULL && (next == NULL || value < next) ? value : NULL;
+}
+
+static bool is_value(const char *value, const char *word)
+{
+    return value != NULL && text_starts_with(value, word);
+}
+
+static void take_retention(struct backups_program *program, const char *value)
+{
+    if (value != NULL) {
+        program->retention = strtoull(value, NULL, 10);
+        program->expires &= program->retention != 0;
     }
-    length = strcspn(at, ":'\"=");
-    for (size_t i = 0; i < ARRAY_SIZE(of_system); i++) {
-        if (strstr(at, of_system[i]) != NULL) {
-            length = (size_t)(strstr(at, of_system[i]) - at) + strlen(of_system[i]);
-        }
+}
+
+static void take_options(struct backups_inquiry *inquiry, const char *list)
+{
+    struct backups_program *program = &inquiry->program;
+    const char *expires = find_in_list(list, "expire-auto");
+    const char *retention = find_in_list(list, RETENTION);
+    const char *type = find_in_list(list, RETENTION "-type");
+
+    if (strstr(list, "\n  --" RETENTION " ") == NULL) {
+        return; /* The list has a new form, so its silence about an option means nothing. */
     }
-    quote = at[length] == '\'' ? strrchr(at, '\'') + 1 : "";
-    if (length == 0 && text_equal(quote, " option")) {
-        text_copy_short(reason, size, "an option in its file has a wrong value");
-    } else {
-        text_print(reason, size, "%.*s%s", (int)length, at, at[length] == '\0' ? "" : "[...]");
+    program->expires = expires == NULL || is_value(expires, "y") || is_value(expires, "true");
+    program->lacks_archive_timeout = find_in_list(list, "archive-timeout") == NULL;
+    program->lacks_process_max = find_in_list(list, "process-max") == NULL;
+    /* A level of the user's is meant for gzip. */
+    inquiry->lacks_compression =
+        find_in_list(list, "compress-type") == NULL && find_in_list(list, "compress-level") == NULL;
+    inquiry->has_several_retentions = is_value(retention, SEVERAL) || is_value(type, SEVERAL);
+    if (!inquiry->has_several_retentions) {
+        take_retention(program, retention);
+        program->retains_by_days = is_value(type, "time");
     }
+}
+
+static void take_room(struct backups_program *program, const char *output)
+{
+    char *rest = NULL;
+    const uint64_t block_bytes = strtoull(output, &rest, 10);
+
+    program->total_bytes = block_bytes * strtoull(rest, &rest, 10);
+    program->free_bytes = block_bytes * strtoull(rest, NULL, 10);
+}
+
+static bool is_needless(const struct backups_inquiry *inquiry, const struct conf_backup *conf)
+{
+    switch (inquiry->question) {
+    case BACKUPS_ASK_RETENTION:
+    case BACKUPS_ASK_RETENTION_TYPE:
+        return !inquiry->has_several_retentions;
+    case BACKUPS_ASK_ZSTD:
+        return !conf->fast || !inquiry->lacks_compression;
+    case BACKUPS_ASK_ROOM:
+        return conf->directory == NULL;
+    case BACKUPS_ASK_VERSION:
+    case BACKUPS_ASK_OPTIONS:
+    case BACKUPS_ASK_NOTHING:
+        return false;
+    }
+    UNREACHABLE();
+}
+
+bool backups_inquiry_ask(
+    struct backups_inquiry *inquiry, const struct conf_backup *conf, struct backups_call *call)
+{
+    while (is_needless(inquiry, conf)) {
+        inquiry->question++;
+    }
+    switch (inquiry->question) {
+    case BACKUPS_ASK_VERSION:
+        backups_call_init(call, BACKUP_PROGRAM " version");
+        return true;
+    case BACKUPS_ASK_OPTIONS:
+        backups_call_begin(call, conf);
+        backups_call_add_each(call, "help backup");
+        return true;
+    case BACKUPS_ASK_RETENTION:
+        backups_call_option(call, conf, "backup", RETENTION);
+        return true;
+    case BACKUPS_ASK_RETENTION_TYPE:
+        backups_call_option(call, conf, "backup", RETENTION "-type");
+        return true;
+    case BACKUPS_ASK_ZSTD: /* A pgBackRest without zstd refuses this. */
+        backups_call_begin(call, conf);
+        backups_call_add_each(call, "help backup --compress-type=zst");
+        return true;
+    case BACKUPS_ASK_ROOM: /* The size of a block, all blocks, and the free ones. */
+        backups_call_init(call, "stat -f -c");
+        backups_call_add(call, "%s", "%S %b %a");
+        backups_call_add(call, "%s", conf->directory);
+        return true;
+    case BACKUPS_ASK_NOTHING:
+        return false;
+    }
+    UNREACHABLE();
+}
+
+void backups_inquiry_answer(struct backups_inquiry *inquiry, const char *output)
+{
+    struct backups_program *program = &inquiry->program;
+    const bool has_succeeded = output != NULL;
+    const char *said = has_succeeded ? output : "";
+
+    switch (inquiry->question) {
+    case BACKUPS_ASK_VERSION:
+        program->annotates = backups_read_version(said) >= BACKUPS_VERSION_VERIFIES;
+        break;
+    case BACKUPS_ASK_OPTIONS:
+        take_options(inquiry, said);
+        break;
+    case BACKUPS_ASK_RETENTION:
+        program->expires &= has_succeeded;
+        take_retention(program, backups_find_own_value(said));
+        break;
+    case BACKUPS_ASK_RETENTION_TYPE:
+        program->expires &= has_succeeded;
+        program->retains_by_days = is_value(backups_find_own_value(said), "time");
+        break;
+    case BACKUPS_ASK_ZSTD:
+        program->may_use_zstd = has_succeeded;
+        break;
+    case BACKUPS_ASK_ROOM:
+        take_room(program, said);
+        break;
+    case BACKUPS_ASK_NOTHING:
+        UNREACHABLE();
+    }
+    inquiry->question++;
 }

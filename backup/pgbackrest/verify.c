@@ -3,17 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "conf/backup.h"
+#include "base/bytes.h"
 
 #define SPAN_SIZE ((size_t)2 * BACKUPS_LABEL_SIZE + 2)
 
-void backups_add_verify(struct text *out, const struct conf_backup *conf)
+void backups_verify_begin(
+    struct backups_verify *verify, const struct backups *backups, uint64_t wall_ms)
 {
-    text_add(out, "exec nice ");
-    backup_add_command(out, conf, NULL);
-    text_add(
-        out, " --log-level-console=info --log-level-stderr=error --repo=1 --output=text --verbose"
-             " verify");
+    memset(verify, 0, offsetof(struct backups_verify, seen));
+    verify->note.wall_ms = wall_ms;
+    if (backups->count > 0) {
+        memcpy(verify->last_label, backups->items[backups->count - 1].label, BACKUPS_LABEL_SIZE);
+    }
 }
 
 static void refuse(struct backups_verify *verify, struct backups_span *span, const char *name)
@@ -48,6 +49,9 @@ static void read_line(struct backups_verify *verify, const struct backups *backu
         text_copy_cut(name, sizeof name, after(line, "backup: "));
         name[strspn(name, BACKUPS_NAME_LETTERS)] = '\0';
         verify->has_summary = true;
+        if (verify->seen_count < BACKUPS_VERIFY_MAX) {
+            verify->seen[verify->seen_count++] = crc32c(0, name, strlen(name));
+        }
         /* The summary also has backups that were cut off, or were still being made. */
         for (uint32_t i = 0; i < backups->count; i++) {
             if (text_equal(backups->items[i].label, name) &&
@@ -85,8 +89,35 @@ static void add_span(struct backups_note *note, const struct backups_span *span)
     }
 }
 
-const char *backups_verify_end(struct backups_verify *verify)
+static bool has_seen(const struct backups_verify *verify, const char *label, size_t length)
 {
+    const uint32_t hash = crc32c(0, label, length);
+
+    for (uint32_t i = 0; i < verify->seen_count; i++) {
+        if (verify->seen[i] == hash) {
+            return true;
+        }
+    }
+    return verify->seen_count == BACKUPS_VERIFY_MAX;
+}
+
+/* A label begins with that of its full backup, without which it is worth nothing. */
+static void refuse_lost(struct backups_verify *verify, const struct backups *backups)
+{
+    for (uint32_t i = 0; i < backups->count; i++) {
+        const char *label = backups->items[i].label;
+
+        if (strcmp(label, verify->last_label) <= 0 &&
+            (!has_seen(verify, label, strlen(label)) ||
+             !has_seen(verify, label, strcspn(label, "_")))) {
+            refuse(verify, &verify->labels, label);
+        }
+    }
+}
+
+const char *backups_verify_end(struct backups_verify *verify, const struct backups *backups)
+{
+    refuse_lost(verify, backups);
     add_span(&verify->note, &verify->segments);
     add_span(&verify->note, &verify->labels);
     if (verify->counts_bad_wal && !verify->names_bad_wal) {

@@ -7,22 +7,19 @@
 #include "cli/cmd.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/member.h"
-#include "conf/backup_speed.h"
 #include "conf/size_sys.h"
 
 static int list(const struct backup_job *job)
 {
-    char line[BACKUP_COMMAND_SIZE];
-    struct text text;
+    struct backups_call call;
     struct err err;
 
     if (repository_check_program(&job->repository, 0, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    text_init(&text, line, sizeof line);
-    backup_add_command(&text, &job->repository.backup, NULL);
-    text_add(&text, " info");
-    return repository_run_shown(&job->repository, line, NULL) ? CTL_OK : CTL_FAILED;
+    backups_call_begin(&call, &job->repository.backup);
+    backups_call_add(&call, "info");
+    return repository_run_shown(&job->repository, &call, NULL, NULL) ? CTL_OK : CTL_FAILED;
 }
 
 static int check_primary(struct backup_job *job)
@@ -70,27 +67,28 @@ static int back_up(struct backup_job *job, bool is_full)
 {
     const struct conf_backup *backup = &job->repository.backup;
     const uint64_t begun_wall_ms = clock_wall_ms();
-    char line[2 * BACKUP_COMMAND_SIZE];
-    struct text text;
+    const struct backups_program program = repository_read_program(&job->repository);
+    struct backups_order order = {
+        .program = &program,
+        .server = job->server,
+        .processors = size_own().processors,
+        .is_full = is_full,
+        .archiver_fails = backup_is_told(job, COLUMN_ARCHIVER_FAILS),
+        .node = job->node.file.conf.name,
+    };
+    struct backups_call call;
     struct err err;
 
-    text_init(&text, line, sizeof line);
-    text_add(&text, "PGHOST=");
-    backup_add_quoted(&text, job->host);
-    text_add(&text, " nice ");
-    backup_add_command(&text, backup, job->node.postgresql.data_dir);
-    backup_add_login(&text, &job->login);
-    text_add(&text, BACKUP_QUIET " --no-expire-auto");
-    if (promise_add_maker(job, &text, &err) != STATUS_OK) {
+    if (promise_read_cluster(job->ctl, &order.cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     if (!is_full && is_full_broken(&job->repository)) {
         (void)printf("The last full backup is damaged, so this one is a full backup too.\n");
-        is_full = true;
+        order.is_full = true;
     }
-    backup_speed_add_backup(&text, backup, size_own().processors);
-    backup_add_backup(&text, backup, is_full);
-    if (!repository_run_shown(&job->repository, line, job->node.postgresql.superuser.password)) {
+    backups_call_backup(&call, backup, &order);
+    if (!repository_run_shown(
+            &job->repository, &call, job->host, job->node.postgresql.superuser.password)) {
         return ctl_error("pgBackRest has made no backup. If the primary was stopped or changed "
                          "meanwhile, run this command again on the present one");
     }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/shell.h"
 #include "base/name.h"
 #include "cli/act/restart.h"
 #include "cli/backup/job.h"

@@ -15,7 +15,8 @@ static const char question[] =
     " SELECT system_identifier, current_setting('server_version_num')::int / 10000,"
     " pg_is_in_recovery(), current_setting('archive_mode') <> 'off',"
     " coalesce(lower(" MODE_IN_FILES ") IN ('off', 'false', 'no', '0'), false),"
-    " " COMMAND_IN_FILES ", nullif(" LIBRARY_IN_FILES ", '') FROM pg_control_system()";
+    " " COMMAND_IN_FILES ", nullif(" LIBRARY_IN_FILES ", ''), " BACKUPS_ARCHIVER_FAILS
+    " FROM pg_control_system()";
 
 enum status backup_read_node(struct backup_job *job, bool needs_cluster, struct err *err)
 {
@@ -39,7 +40,7 @@ static enum status ask_at(struct backup_job *job, const char *host, struct err *
         .host = host,
         .port = job->postmaster.port,
         .user = &job->node.postgresql.superuser,
-        .database = job->login.database,
+        .database = job->server.database,
         .major = server_read_version(job->node.postgresql.data_dir)};
 
     job->host = host;
@@ -52,8 +53,9 @@ enum status backup_ask_server(struct backup_job *job, struct err *err)
     const struct conf_postgresql *postgresql = &job->node.postgresql;
     const char *socket_dir = job->postmaster.socket_dir;
 
-    job->login = (struct backup_login){
-        postgresql->listen.port, postgresql->superuser.username, postgresql->database};
+    job->server = (struct backups_server){
+        postgresql->data_dir, postgresql->listen.port, postgresql->superuser.username,
+        postgresql->database};
     if (run_become(postgresql->data_dir, err) != STATUS_OK ||
         server_read_pid(postgresql->data_dir, &job->postmaster, err) != STATUS_OK) {
         err_add_context(err, "PostgreSQL must run on this node");

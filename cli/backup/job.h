@@ -17,6 +17,7 @@ enum column {
     COLUMN_STAYS_OFF,
     COLUMN_COMMAND,
     COLUMN_LIBRARY,
+    COLUMN_ARCHIVER_FAILS,
 };
 
 struct backup_job {
@@ -26,7 +27,7 @@ struct backup_job {
     struct repository repository; /* Of the configuration, until `enable` has chosen another. */
     struct postmaster postmaster;
     const char *host; /* At which this node's PostgreSQL has let us in. */
-    struct backup_login login;
+    struct backups_server server;
     struct query *answer;
 
     /* For `enable`: */
@@ -52,9 +53,8 @@ int backup_enable(struct backup_job *job, const char *directory, const char *sta
 /* REFUSED if the annotations of the backups name only other clusters. */
 MUST_CHECK enum status promise_check_owner(const struct backup_job *job, struct err *err);
 
-/* Adds the options by which a new backup names this cluster and node, if pgBackRest has them. */
-MUST_CHECK enum status promise_add_maker(
-    const struct backup_job *job, struct text *out, struct err *err);
+/* The number by which the annotation of a backup names this cluster. */
+MUST_CHECK enum status promise_read_cluster(struct ctl *ctl, uint32_t *cluster, struct err *err);
 
 /* After a backup: warns if a database got a new directory meanwhile. Replay would copy its
  * template as the backup has it, with later changes. */

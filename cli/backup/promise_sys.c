@@ -21,7 +21,7 @@
 
 #define POLL_MS 500
 
-static enum status read_cluster(struct ctl *ctl, uint32_t *cluster, struct err *err)
+enum status promise_read_cluster(struct ctl *ctl, uint32_t *cluster, struct err *err)
 {
     struct node *state = NULL;
 
@@ -33,23 +33,13 @@ static enum status read_cluster(struct ctl *ctl, uint32_t *cluster, struct err *
     return STATUS_OK;
 }
 
-static enum status can_annotate(const struct repository *repository, bool *can, struct err *err)
-{
-    char *version = NULL;
-    const enum status status = repository_run(repository, BACKUP_PROGRAM " version", &version, err);
-
-    *can = status == STATUS_OK && backups_read_program(version).annotates;
-    free(version);
-    return status;
-}
-
 enum status promise_check_owner(const struct backup_job *job, struct err *err)
 {
     struct backups found;
     uint32_t cluster = 0;
     bool is_others;
 
-    if (read_cluster(job->ctl, &cluster, err) != STATUS_OK ||
+    if (promise_read_cluster(job->ctl, &cluster, err) != STATUS_OK ||
         repository_read(&job->repository, &found, err) != STATUS_OK) {
         return err->status;
     }
@@ -63,21 +53,6 @@ enum status promise_check_owner(const struct backup_job *job, struct err *err)
                      "this one takes the stanza over",
                      job->repository.backup.stanza)
                : STATUS_OK;
-}
-
-enum status promise_add_maker(const struct backup_job *job, struct text *out, struct err *err)
-{
-    uint32_t cluster = 0;
-    bool can = false;
-
-    if (read_cluster(job->ctl, &cluster, err) != STATUS_OK ||
-        can_annotate(&job->repository, &can, err) != STATUS_OK) {
-        return err->status;
-    }
-    if (can) {
-        backups_add_maker(out, cluster, job->node.file.conf.name);
-    }
-    return STATUS_OK;
 }
 
 static void print_windows(const struct node *cluster)
@@ -132,15 +107,26 @@ int promise_show_noted(const struct repository *repository)
     return CTL_OK;
 }
 
+struct verification {
+    struct backups_verify verify;
+    const struct backups *found;
+};
+
+static void take_output(void *owner, const char *bytes, size_t count)
+{
+    struct verification *verification = owner;
+
+    backups_verify_read(&verification->verify, verification->found, bytes, count);
+}
+
 /* Puts the result into `found`. */
 static enum status read_all(
     const struct repository *repository, struct backups *found, struct err *err)
 {
-    struct backups_verify verify = {
-        .note.wall_ms = u64_max(clock_wall_ms(), found->verified.wall_ms + 1000)};
-    char line[BACKUP_COMMAND_SIZE];
-    struct text text;
-    char *output = NULL;
+    struct verification verification = {.found = found};
+    const struct repository_reader reader = {.take = take_output, .owner = &verification};
+    struct backups_call call;
+    struct backups afterwards;
     const char *why;
 
     if (backups_newest(found) == NULL) {
@@ -148,15 +134,16 @@ static enum status read_all(
             err, NOT_FOUND, "the stanza has no backup yet; `" CTL_NAME " backup now` makes one");
     }
     (void)printf("pgBackRest reads each file of the stanza %s.\n", repository->backup.stanza);
-    text_init(&text, line, sizeof line);
-    backups_add_verify(&text, &repository->backup);
-    if (repository_capture(repository, line, 0, &output, err) != STATUS_OK) {
+    backups_verify_begin(
+        &verification.verify, found, u64_max(clock_wall_ms(), found->verified.wall_ms + 1000));
+    backups_call_verify(&call, &repository->backup);
+    if (repository_stream(repository, &call, &reader, err) != STATUS_OK ||
+        repository_read(repository, &afterwards, err) != STATUS_OK) {
         return err->status;
     }
-    backups_verify_read(&verify, found, output, strlen(output));
-    free(output);
-    why = backups_verify_end(&verify);
-    found->verified = verify.note;
+    why = backups_verify_end(&verification.verify, &afterwards);
+    backups_free(&afterwards);
+    found->verified = verification.verify.note;
     return why == NULL ? STATUS_OK
                        : ERR(err, INVALID, "%s; `" BACKUP_PROGRAM " verify` shows its words", why);
 }
@@ -221,15 +208,16 @@ int promise_verify(const struct backup_job *job)
     struct backups found;
     struct err err;
     enum status status;
-    bool can = false;
+    uint32_t version = 0;
 
-    if (can_annotate(&job->repository, &can, &err) != STATUS_OK ||
+    if (repository_read_version(&job->repository, &version, &err) != STATUS_OK ||
         promise_check_owner(job, &err) != STATUS_OK ||
         repository_read(&job->repository, &found, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     status =
-        can ? read_all(&job->repository, &found, &err)
+        version >= BACKUPS_VERSION_VERIFIES
+            ? read_all(&job->repository, &found, &err)
             : ERR(&err, REFUSED, "this pgBackRest cannot verify; install version 2.41 or later");
     backups_free(&found);
     if (status != STATUS_OK || hand_over(job, &found.verified, &err) != STATUS_OK) {

@@ -18,10 +18,12 @@
 #include "base/clock_sys.h"
 #include "base/time.h"
 #include "conf/environment_sys.h"
+#include "pgctl/os/proc_sys.h"
 
 #define NOT_RUN 127
 #define TICK_MS 1000
 #define REAP_MS 5
+#define LOOKS   30 /* Within a limit on standstill. */
 
 enum status run_become(const char *user, struct err *err)
 {
@@ -72,6 +74,7 @@ static enum status prepare(const struct run *run, int output, int errors, struct
      * of the user would undo this setting. */
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 ||
         (run->password != NULL && setenv("PGPASSWORD", run->password, 1) != 0) ||
+        (run->variable != NULL && setenv(run->variable, run->value, 1) != 0) ||
         (output != -1 && (setenv("LC_ALL", "C", 1) != 0 || dup2(output, STDOUT_FILENO) == -1 ||
                           dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO) == -1)) ||
         (errors != -1 && dup2(errors, STDERR_FILENO) == -1)) {
@@ -114,29 +117,56 @@ static void close_end(int *fd)
 }
 
 /* What does not fit is read too, or the program would wait. */
-static void read_ready(struct pollfd *end, struct text *text)
+static void read_ready(const struct run *run, struct pollfd *end, struct text *text)
 {
     char chunk[4096];
     const ssize_t count = end->revents == 0 ? 0 : read(end->fd, chunk, sizeof chunk);
 
     if (count > 0) {
         text_add_bytes(text, chunk, (size_t)count);
+        if (run->take != NULL && text == run->output) {
+            run->take(run->argument, chunk, (size_t)count);
+        }
     } else if (end->revents != 0) {
         close_end(&end->fd);
     }
+}
+
+struct patience {
+    uint64_t since_ms;
+    uint64_t looked_ms;
+    uint32_t work;
+};
+
+static bool is_late(const struct run *run, pid_t pid, struct patience *patience)
+{
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (run->limits_standstill &&
+        time_since(now_ms, patience->looked_ms) >= run->limit_ms / LOOKS) {
+        const uint32_t work = proc_hash_work(pid);
+
+        if (work != patience->work) {
+            patience->since_ms = now_ms;
+        }
+        patience->work = work;
+        patience->looked_ms = now_ms;
+    }
+    return time_since(now_ms, patience->since_ms) >= run->limit_ms;
 }
 
 static int watch(const struct run *run, pid_t pid, struct pollfd ends[2], struct err *err)
 {
     const char *name = run->argv != NULL ? run->argv[0] : "the process of this step";
     const uint64_t begun_ms = clock_boot_ms();
+    struct patience patience = {.since_ms = begun_ms, .looked_ms = begun_ms};
     uint64_t ticked_ms = begun_ms;
     int how = 0;
 
     for (pid_t ended = 0; ended != pid;) {
         const bool is_open = ends[0].fd != -1 || ends[1].fd != -1;
 
-        if (run->limit_ms != 0 && time_since(clock_boot_ms(), begun_ms) >= run->limit_ms) {
+        if (run->limit_ms != 0 && is_late(run, pid, &patience)) {
             (void)kill(pid, SIGKILL); /* One that waits for a disk does not end, so nobody waits. */
             (void)ERR(
                 err, TIMEOUT, "%s has not ended within %u s", name,
@@ -154,8 +184,11 @@ static int watch(const struct run *run, pid_t pid, struct pollfd ends[2], struct
             return RUN_FAILED;
         }
         if (ended == 0 && poll(ends, 2, is_open ? TICK_MS : REAP_MS) > 0) {
-            read_ready(&ends[0], run->output);
-            read_ready(&ends[1], run->errors);
+            if (run->limits_standstill) {
+                patience.since_ms = clock_boot_ms();
+            }
+            read_ready(run, &ends[0], run->output);
+            read_ready(run, &ends[1], run->errors);
         }
     }
     if (!WIFEXITED(how)) {

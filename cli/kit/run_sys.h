@@ -25,15 +25,21 @@
 struct run {
     const char *const *argv;     /* The program and its arguments, with NULL at the end, or ... */
     int (*work)(void *argument); /* ... a function that returns an exit status. */
-    void *argument;              /* For `work` and `tick`. */
+    void *argument;              /* For `work`, `take` and `tick`. */
     const char *user;            /* See run_become(). */
     const char *dir;             /* The working directory. */
     const struct node *environment; /* A map of variables, such as postgresql.environment. */
     const char *password;           /* For PGPASSWORD. */
+    const char *variable;           /* One more variable, ... */
+    const char *value;              /* ... and its value. */
     uint64_t limit_ms;              /* 0: the work takes as long as the data need. */
+    bool
+        limits_standstill; /* The limit begins anew if the process has read or written meanwhile. */
     /* With `output` the process has LC_ALL=C and no input. Without it, it has our terminal. */
     struct text *output;
-    struct text *errors;          /* NULL: they go where the output goes. */
+    struct text *errors; /* NULL: they go where the output goes. */
+    /* It sees all of the output while that comes, also what `output` has no room for. */
+    void (*take)(void *argument, const char *bytes, size_t count);
     void (*tick)(void *argument); /* Called here once a second. */
     /* If `work` returns 0, these bytes come back as it has left them. Another user has written
      * them, so they must hold no pointer, and a text among them may lack its end. */

@@ -46,7 +46,7 @@ enum status coming_recover(struct restore *restore, struct err *err)
     enum status status;
 
     /* The plan has checked `latest`, but the question may have waited for a long time. */
-    if (restore->recovery.target.kind != RECOVERY_LATEST) {
+    if (restore->recovery.target.kind != BACKUPS_TO_LATEST) {
         (void)serving_archive(restore);
     } else if (
         restore->recovery.use != RECOVERY_COPY && plan->line == plan->timeline &&

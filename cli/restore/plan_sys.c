@@ -162,7 +162,7 @@ static enum status plan_recovery(struct restore *restore, struct err *err)
 {
     struct recovery *recovery = &restore->recovery;
 
-    if (recovery->target.kind == RECOVERY_LATEST) {
+    if (recovery->target.kind == BACKUPS_TO_LATEST) {
         (void)serving_archive(restore); /* The plan fails if the archive lacks `written_lsn`. */
     }
     if (recovery_plan(recovery, err) != STATUS_OK ||

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "backup/line.h"
+#include "backup/pgbackrest/shell.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/number.h"
@@ -69,19 +70,6 @@ static int name_stanzas(const struct repository *repository, char *names)
         names);
 }
 
-static enum status find_last_wal(
-    const struct repository *repository, const struct backups *backups, uint64_t *last_ms,
-    struct err *err)
-{
-    static struct backups_archive archive;
-    const enum status status = repository_read_archive(repository, backups, &archive, err);
-
-    for (uint32_t i = 0; status == STATUS_OK && i < archive.run_count; i++) {
-        *last_ms = u64_max(*last_ms, archive.runs[i].arrived_wall_ms);
-    }
-    return status;
-}
-
 /* True if the stanza `name` has the database of `ours` after an upgrade, or with later WAL. The
  * arrival counts too, because two sites that have lost each other number their timelines apart. */
 static bool is_newer(
@@ -101,8 +89,9 @@ static bool is_newer(
         const bool is_same = theirs.system_id == ours->system_id;
         const int order = is_same ? strcmp(theirs.archive_max, ours->archive_max) : 0;
 
-        if (order < 0 && (find_last_wal(repository, ours, &our_ms, &err) != STATUS_OK ||
-                          find_last_wal(&other, &theirs, &their_ms, &err) != STATUS_OK)) {
+        if (order < 0 &&
+            (repository_find_last_wal(repository, ours, &our_ms, &err) != STATUS_OK ||
+             repository_find_last_wal(&other, &theirs, &their_ms, &err) != STATUS_OK)) {
             status = err.status;
         }
         newer = order > 0 || their_ms > our_ms;
@@ -123,6 +112,7 @@ static int check_stanza(const struct setup *job, const struct backups *ours)
     const struct repository repository = {.backup = job->recovery.backup};
     const char *own = repository.backup.stanza;
     struct text text = job->ctl->text;
+    struct backups_call call;
     char *names = NULL;
     struct err err;
     int status;
@@ -130,9 +120,8 @@ static int check_stanza(const struct setup *job, const struct backups *ours)
     if (ours->has_stanza && (job->choice.stanza != NULL || job->source.is_recalled)) {
         return CTL_OK;
     }
-    backup_add_command(&text, &repository.backup, NULL);
-    text_add(&text, " --log-level-console=off repo-ls backup");
-    if (repository_run(&repository, text.data, &names, &err) != STATUS_OK) {
+    backups_call_names(&call, &repository.backup, "backup");
+    if (repository_run(&repository, &call, &names, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     status = ours->has_stanza ? CTL_OK : name_stanzas(&repository, names);
@@ -306,7 +295,7 @@ bool from_backup_keeps_stanza(const struct setup *job)
 static enum status check_last_wal(
     const struct setup *job, const struct repository *repository, struct err *err)
 {
-    const bool doubts_time = job->recovery.target.kind == RECOVERY_TIME && !job->choice.force;
+    const bool doubts_time = job->recovery.target.kind == BACKUPS_TO_TIME && !job->choice.force;
     struct backups backups;
     uint64_t last_ms = 0;
     char time[WHEN_SIZE];
@@ -318,7 +307,7 @@ static enum status check_last_wal(
     if (repository_read(repository, &backups, err) != STATUS_OK) {
         return err->status;
     }
-    status = find_last_wal(repository, &backups, &last_ms, err);
+    status = repository_find_last_wal(repository, &backups, &last_ms, err);
     backups_free(&backups);
     when_print(last_ms - last_ms % 1000, ' ', time);
     if (status == STATUS_OK && doubts_time && job->recovery.target.wall_ms > last_ms + SKEW_MS) {

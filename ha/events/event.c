@@ -6,6 +6,8 @@
 #include "base/number.h"
 #include "base/text.h"
 
+#define EXPIRIES_MAX 8
+
 void event_set_cluster(struct event_store *store, uint32_t cluster)
 {
     if (cluster == 0 || cluster == store->cluster) {
@@ -132,19 +134,29 @@ void event_merge_change(struct event_store *store, const struct event_change *ch
     }
 }
 
-/* A job may change the configuration all day, and an outage may come and go as often. */
+/* A job may change the configuration all day. An outage may come and go as often, and backups may
+ * expire each hour. 0: this kind has no limit of its own. */
+static uint32_t find_limit(const char *kind)
+{
+    if (text_equal(kind, EVENT_CONFIG) || text_equal(kind, ACT_OUTAGE)) {
+        return EVENT_CONFIGS_MAX;
+    }
+    return text_equal(kind, ACT_EXPIRY) ? EXPIRIES_MAX : 0;
+}
+
 static bool is_no_surplus(const struct event_store *store, const void *record)
 {
     const struct event_note *note = record;
+    const uint32_t limit = find_limit(note->kind);
     uint32_t count = 0;
 
-    if (!text_equal(note->kind, EVENT_CONFIG) && !text_equal(note->kind, ACT_OUTAGE)) {
+    if (limit == 0) {
         return true;
     }
     for (uint32_t i = 0; i < store->note_count; i++) {
         count += text_equal(store->notes[i].kind, note->kind) ? 1 : 0;
     }
-    return count < EVENT_CONFIGS_MAX;
+    return count < limit;
 }
 
 void event_merge_note(struct event_store *store, const struct event_note *note, bool is_own)

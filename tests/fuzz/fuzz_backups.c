@@ -5,8 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/call.h"
 #include "backup/pgbackrest/info_yaml.h"
+#include "backup/pgbackrest/listing.h"
 #include "backup/pgbackrest/verify.h"
+#include "backup/plan.h"
 #include "backup/retention.h"
 #include "backup/windows.h"
 #include "base/assert.h"
@@ -23,40 +26,68 @@ enum part {
 
 static const char *read_history(void *owner, uint32_t timeline)
 {
-    return timeline == 1 ? "" : ((const char **)owner)[HISTORY];
+    const char *history = ((const char **)owner)[HISTORY];
+
+    return timeline == 3 || history[0] == '\0' ? NULL : history;
 }
 
-static uint64_t find_commit(void *owner, struct pg_position end, const char *history)
+static uint64_t find_commit_us(void *owner, const struct backups_plan *plan)
 {
     (void)owner;
-    (void)history;
-    return end.lsn;
+    return plan->reach.end.lsn;
+}
+
+static void plan(struct backups *backups, const char *parts[PART_COUNT])
+{
+    static struct backups_archive archive;
+    struct backups_listing listing = {.backups = backups, .archive = &archive};
+    struct backups_source source = {
+        .backups = backups,
+        .archive = &archive,
+        .system_id = backups->system_id,
+        .major = backups->major,
+        .read_history = read_history,
+        .find_commit_us = find_commit_us,
+        .owner = parts,
+    };
+    struct backups_damage damage;
+    struct backups_plan latest;
+    struct pg_windows windows;
+
+    backups_archive_init(&archive, backups->segment_bytes);
+    backups_listing_read(&listing, parts[LISTING], strlen(parts[LISTING]));
+    latest = backups_plan(&source, &(struct backups_target){.kind = BACKUPS_TO_LATEST});
+    ASSERT(latest.verdict != BACKUPS_RESTORES || !latest.backup->is_broken);
+    source.present = 2;
+    backups_find_damage(
+        &source, &(struct backups_primary){.history = parts[HISTORY]}, backups->items, &damage);
+    windows = backups_find_windows(&source, &damage);
+    for (uint32_t i = 1; i < windows.count; i++) {
+        ASSERT(windows.items[i - 1].to_wall_ms < windows.items[i].from_wall_ms);
+    }
 }
 
 static void judge(struct backups *backups, const char *parts[PART_COUNT])
 {
-    static struct backups_archive archive;
-    const struct conf_backup conf = {.keep = CONF_UNSET, .every_ms = 1000};
-    const struct backups_program program = backups_read_program(parts[HELP]);
-    const struct backups_sources sources = {backups, &archive,     2,           parts[HISTORY],
-                                            {0},     read_history, find_commit, parts};
-    const struct backups_expiry_facts facts = {backups,        &conf, &program, 2,
-                                               parts[HISTORY], 0,     false};
-    struct backups_verify verify = {.note.wall_ms = 1};
-    struct backups_windows windows;
+    static struct backups_verify verify;
+    const struct conf_backup conf = {
+        .stanza = "ha", .directory = "/", .keep = CONF_UNSET, .keep_days = 1, .every_ms = 1000};
+    struct backups_inquiry inquiry = {.question = BACKUPS_ASK_VERSION};
+    const struct backups_expiry_facts facts = {backups, &conf,          &inquiry.program,
+                                               2,       parts[HISTORY], 0};
     struct backups_expiry expiry;
+    struct backups_call call;
 
+    while (backups_inquiry_ask(&inquiry, &conf, &call)) {
+        backups_inquiry_answer(&inquiry, parts[HELP]);
+    }
+    backups_verify_begin(&verify, backups, 1);
     backups_verify_read(&verify, backups, parts[VERIFY], strlen(parts[VERIFY]));
-    if (backups_verify_end(&verify) == NULL) {
+    if (backups_verify_end(&verify, backups) == NULL) {
         backups->verified = verify.note;
         backups_mark_broken(backups);
     }
-    memset(&archive, 0, sizeof archive);
-    backups_archive_read(&archive, backups, parts[LISTING], strlen(parts[LISTING]));
-    backups_find_windows(&sources, &windows);
-    for (uint32_t i = 1; i < windows.shown.count; i++) {
-        ASSERT(windows.shown.items[i - 1].to_wall_ms < windows.shown.items[i].from_wall_ms);
-    }
+    plan(backups, parts);
     expiry = backups_plan_expiry(&facts);
     ASSERT(expiry.first == NULL || (expiry.kept != NULL && expiry.kept < expiry.first));
 }

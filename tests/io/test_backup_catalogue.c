@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/calendar.h"
+#include "backup/retention.h"
 #include "base/assert.h"
 #include "base/text.h"
 #include "tests/lib/test.h"
@@ -198,6 +200,41 @@ static void test_a_restore_asks_for_a_backup_and_puts_the_expiry_off(void **stat
     assert_true(backups_may_expire(history, 7 * DAY_MS + 1000));
 }
 
+static void test_a_warning_in_front_of_the_answer_is_skipped(void **state)
+{
+    struct backups found;
+    struct err err;
+
+    (void)state;
+    assert_int_equal(
+        parse(
+            "P00   WARN: configuration file contains invalid option 'x'\n" HEAD ITEM(2, "full")
+                TAIL,
+            &found, &err),
+        STATUS_OK);
+    assert_int_equal(found.count, 1);
+    backups_free(&found);
+}
+
+static void test_a_backup_of_cron_does_not_serve_the_slot_of_a_full_one(void **state)
+{
+    const uint64_t slot_ms = 7 * DAY_MS + 2 * HOUR_MS;
+    struct backups_item items[] = {
+        made(2 * HOUR_MS, 3 * HOUR_MS, true), made(slot_ms, slot_ms + 60000, false)};
+    const struct backups found = {.count = 2, .items = items};
+    const uint64_t now_ms = BEGIN + slot_ms + HOUR_MS;
+
+    (void)state;
+    assert_int_equal(backups_due_wall_ms(&found, &daily, now_ms), BEGIN + slot_ms);
+    assert_true(backups_want_full(&found, &daily, now_ms));
+    assert_false(backups_full_is_overdue(&found, &daily, now_ms));
+    assert_true(backups_full_is_overdue(&found, &daily, now_ms + 8 * HOUR_MS));
+    assert_false(backups_are_overdue(&found, &daily, now_ms + 8 * HOUR_MS));
+    /* The schedule has made that one itself, when full_every was still longer. */
+    items[1].is_scheduled = true;
+    assert_int_equal(backups_due_wall_ms(&found, &daily, now_ms), BEGIN + slot_ms + DAY_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +246,8 @@ int main(void)
         cmocka_unit_test(test_a_backup_is_due_from_its_time_until_it_is_made),
         cmocka_unit_test(test_only_the_schedule_asks_for_a_further_full_backup),
         cmocka_unit_test(test_a_restore_asks_for_a_backup_and_puts_the_expiry_off),
+        cmocka_unit_test(test_a_warning_in_front_of_the_answer_is_skipped),
+        cmocka_unit_test(test_a_backup_of_cron_does_not_serve_the_slot_of_a_full_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "backup/line.h"
+#include "backup/plan.h"
 #include "base/attr.h"
 
 #define SECOND UINT64_C(1000)
@@ -19,12 +20,13 @@ static const char after_undo[] = "1\t0/5000000\tno recovery target specified\n"
 static void test_a_time_is_on_the_line_that_served_then(void **state)
 {
     (void)state;
-    assert_int_equal(line_at("", 1, 5), 1);
-    assert_int_equal(line_at(after_undo, 4, 50 * SECOND), 2);
-    assert_int_equal(line_at(after_undo, 4, 100 * SECOND), 2);
-    assert_int_equal(line_at(after_undo, 4, 100 * SECOND + 1), 3);
-    assert_int_equal(line_at(after_undo, 4, 201 * SECOND), 4);
-    assert_int_equal(line_at("# pgbaton left timeline x\n# pgbaton left timeline 2", 4, 0), 4);
+    assert_int_equal(line_at("", 1, 5).timeline, 1);
+    assert_int_equal(line_at(after_undo, 4, 50 * SECOND).timeline, 2);
+    assert_int_equal(line_at(after_undo, 4, 100 * SECOND).timeline, 2);
+    assert_int_equal(line_at(after_undo, 4, 100 * SECOND + 1).timeline, 3);
+    assert_int_equal(line_at(after_undo, 4, 201 * SECOND).timeline, 4);
+    assert_int_equal(
+        line_at("# pgbaton left timeline x\n# pgbaton left timeline 2", 4, 0).timeline, 4);
 }
 
 static void test_a_new_history_has_each_comment_once(void **state)
@@ -69,6 +71,26 @@ static struct backups_item made(uint32_t timeline, uint64_t stop_lsn, uint64_t s
         .stop_wall_ms = seconds * SECOND};
 }
 
+static const char *read_history(void *owner, uint32_t timeline)
+{
+    (void)owner;
+    return timeline == 4 ? after_undo : "1\t0/5000000\tno recovery target specified\n";
+}
+
+static const struct backups_item *choose(
+    struct backups_source source, const struct backups *backups, uint64_t wall_ms)
+{
+    const struct backups_target target = {
+        .kind = wall_ms == UINT64_MAX ? BACKUPS_TO_LATEST : BACKUPS_TO_TIME,
+        .wall_us = wall_ms * 1000,
+        .avoids_bad_pages = true,
+    };
+
+    source.backups = backups;
+    source.read_history = read_history;
+    return backups_plan(&source, &target).backup;
+}
+
 static void test_the_backup_is_the_newest_one_of_the_line_before_the_time(void **state)
 {
     struct backups_item items[] = {
@@ -76,45 +98,47 @@ static void test_the_backup_is_the_newest_one_of_the_line_before_the_time(void *
         made(2, 0xA000000, 90), made(3, 0x7000000, 150), made(4, 0xB000000, 250),
     };
     const struct backups backups = {.count = ARRAY_SIZE(items), .items = items};
-    struct line line = {.system_id = 7, .major = 15, .timeline = 4, .history = after_undo};
+    struct backups_source line = {.system_id = 7, .major = 15, .present = 4};
 
     (void)state;
     items[0].system_id = 6; /* From before a major upgrade. */
-    assert_ptr_equal(line_choose_backup(&line, &backups, 300 * SECOND), &items[5]);
-    assert_ptr_equal(line_choose_backup(&line, &backups, 251 * SECOND - 1), &items[2]);
-    assert_ptr_equal(line_choose_backup(&line, &backups, 20 * SECOND), &items[1]);
-    assert_ptr_equal(line_choose_backup(&line, &backups, 5 * SECOND), &items[1]);
+    assert_ptr_equal(choose(line, &backups, 300 * SECOND), &items[5]);
+    assert_ptr_equal(choose(line, &backups, 251 * SECOND - 1), &items[2]);
+    assert_ptr_equal(choose(line, &backups, 20 * SECOND), &items[1]);
+    assert_ptr_equal(choose(line, &backups, 5 * SECOND), &items[1]);
     line.major = 16;
-    assert_null(line_choose_backup(&line, &backups, 300 * SECOND));
+    assert_null(choose(line, &backups, 300 * SECOND));
 }
 
 static void test_a_backup_that_is_foreign_or_damaged_is_passed_over(void **state)
 {
     struct backups_item items[] = {made(1, 10, 1), made(1, 20, 2), made(1, 30, 3)};
     const struct backups backups = {.count = ARRAY_SIZE(items), .items = items};
-    struct line line = {.system_id = 7, .major = 15, .timeline = 1, .history = "", .cluster = 5};
+    struct backups_source line = {.system_id = 7, .major = 15, .present = 1, .cluster = 5};
 
     (void)state;
     items[0].is_current = items[1].is_current = items[2].is_current = true;
     items[0].cluster = items[2].cluster = 9;
-    assert_ptr_equal(line_choose_backup(&line, &backups, UINT64_MAX), &items[2]);
+    assert_ptr_equal(choose(line, &backups, UINT64_MAX), &items[2]);
     items[1].cluster = 5;
-    assert_ptr_equal(line_choose_backup(&line, &backups, UINT64_MAX), &items[1]);
-    items[1].has_bad_pages = line.wants_sound_pages = true;
-    assert_ptr_equal(line_choose_backup(&line, &backups, UINT64_MAX), &items[0]);
+    assert_ptr_equal(choose(line, &backups, UINT64_MAX), &items[1]);
+    items[1].has_bad_pages = true;
+    assert_ptr_equal(choose(line, &backups, UINT64_MAX), &items[0]);
     items[0].is_broken = true;
-    assert_null(line_choose_backup(&line, &backups, UINT64_MAX));
+    assert_ptr_equal(choose(line, &backups, UINT64_MAX), &items[1]);
+    items[1].is_broken = true;
+    assert_null(choose(line, &backups, UINT64_MAX));
 }
 
 static void test_a_backup_from_before_the_beginning_of_its_timeline_is_foreign(void **state)
 {
     struct backups_item item = made(2, 0x4000100, 1);
     const struct backups backups = {.count = 1, .items = &item};
-    const struct line line = {.system_id = 7, .major = 15, .timeline = 4, .history = after_undo};
+    const struct backups_source line = {.system_id = 7, .major = 15, .present = 4};
 
     (void)state;
     item.start_lsn = 0x4000028;
-    assert_null(line_choose_backup(&line, &backups, UINT64_MAX));
+    assert_null(choose(line, &backups, UINT64_MAX));
 }
 
 #define NAMED "# pgbaton begins timeline 0000000700000001\n"

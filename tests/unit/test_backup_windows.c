@@ -6,7 +6,11 @@
 
 #include <string.h>
 
+#include "backup/calendar.h"
+#include "backup/pgbackrest/call.h"
+#include "backup/pgbackrest/listing.h"
 #include "backup/pgbackrest/verify.h"
+#include "backup/plan.h"
 #include "backup/retention.h"
 #include "tests/lib/test.h"
 
@@ -18,9 +22,10 @@ static struct {
     struct backups_item items[16];
     struct backups backups;
     struct backups_archive archive;
-    struct backups_sources sources;
-    const char *archived_history;
-    struct backups_windows windows;
+    struct backups_listing listing;
+    struct backups_source source;
+    struct backups_primary primary;
+    struct backups_damage damage;
     struct conf_backup conf;
     struct backups_program program;
     struct backups_expiry_facts facts;
@@ -29,21 +34,20 @@ static struct {
 static const char *read_history(void *owner, uint32_t timeline)
 {
     (void)owner;
-    return timeline == 1 ? "" : world.archived_history;
+    return backups_archive_has_history(&world.archive, timeline) ? world.primary.history : NULL;
 }
 
-static uint64_t find_commit(void *owner, struct pg_position end, const char *history)
+static uint64_t find_commit_us(void *owner, const struct backups_plan *plan)
 {
     (void)owner;
-    (void)history;
-    return end.lsn / SEGMENT * 10000 - 5000;
+    return (plan->reach.end.lsn / SEGMENT * 10000 - 5000) * 1000;
 }
 
 /* A pipe may cut the output anywhere. */
 static void list(const char *text)
 {
     for (; *text != '\0'; text++) {
-        backups_archive_read(&world.archive, &world.backups, text, 1);
+        backups_listing_read(&world.listing, text, 1);
     }
 }
 
@@ -53,15 +57,16 @@ static int begin(void **state)
     memset(&world, 0, sizeof world);
     world.backups =
         (struct backups){.items = world.items, .segment_bytes = SEGMENT, .archive_id = "15-1"};
-    world.sources = (struct backups_sources){
+    backups_archive_init(&world.archive, SEGMENT);
+    world.listing = (struct backups_listing){.backups = &world.backups, .archive = &world.archive};
+    world.source = (struct backups_source){
         .backups = &world.backups,
         .archive = &world.archive,
-        .timeline = 1,
-        .history = "",
+        .present = 1,
         .read_history = read_history,
-        .find_commit = find_commit,
+        .find_commit_us = find_commit_us,
     };
-    world.archived_history = "";
+    world.primary.history = "";
     world.conf =
         (struct conf_backup){.stanza = "ha", .keep = 2, .every_ms = 10000, .full_every_ms = 100000};
     world.facts = (struct backups_expiry_facts){
@@ -116,27 +121,29 @@ static struct backups_item *back_up(unsigned timeline, unsigned segment)
 static const char *windows(void)
 {
     static char line[1200];
-    const struct pg_windows *shown = &world.windows.shown;
+    struct pg_windows shown;
     struct text text;
 
-    backups_find_windows(&world.sources, &world.windows);
+    backups_find_damage(&world.source, &world.primary, world.items, &world.damage);
+    shown = backups_find_windows(&world.source, &world.damage);
     text_init(&text, line, sizeof line);
-    for (uint32_t i = 0; i < shown->count; i++) {
+    for (uint32_t i = 0; i < shown.count; i++) {
         text_addf(
-            &text, "[%u %u]", (unsigned)(shown->items[i].from_wall_ms / 1000),
-            (unsigned)(shown->items[i].to_wall_ms / 1000));
+            &text, "[%u %u]", (unsigned)(shown.items[i].from_wall_ms / 1000),
+            (unsigned)(shown.items[i].to_wall_ms / 1000));
     }
-    text_addf(&text, "%s%s", shown->is_open ? "+" : "", world.windows.damage.words);
+    text_addf(&text, "%s%s", shown.is_open ? "+" : "", world.damage.note.words);
     return line;
 }
 
 static const char *verify(const char *output)
 {
-    struct backups_verify found = {.note.wall_ms = 45000};
+    struct backups_verify found;
     const char *why;
 
+    backups_verify_begin(&found, &world.backups, 45000);
     backups_verify_read(&found, &world.backups, output, strlen(output));
-    why = backups_verify_end(&found);
+    why = backups_verify_end(&found, &world.backups);
     world.backups.verified = found.note;
     backups_mark_broken(&world.backups);
     return why;
@@ -148,9 +155,9 @@ static void test_a_whole_archive_gives_one_open_window(void **state)
     back_up(1, 2);
     back_up(1, 9);
     archive(1, 1, 600);
-    assert_non_null(backups_archive_why_unusable(&world.archive));
+    assert_non_null(backups_listing_why_unusable(&world.listing));
     list("}\n");
-    assert_null(backups_archive_why_unusable(&world.archive));
+    assert_null(backups_listing_why_unusable(&world.listing));
     assert_string_equal(windows(), "[21 6009]+");
     world.items[1].tablespace_wall_ms = 70000;
     assert_string_equal(windows(), "[21 70][91 6009]+");
@@ -166,10 +173,10 @@ static void test_a_hole_ends_a_window_at_its_last_commit(void **state)
          ",\"0000000100000000/000000010000000000000005.partial-0d.gz\":{\"time\":1}");
     archive(1, 6, 9);
     assert_string_equal(windows(), "[21 45] 000000010000000000000005");
-    assert_true(world.windows.has_ended);
+    assert_true(world.damage.has_ended);
     back_up(1, 8);
     assert_string_equal(windows(), "[21 45][81 99]+ 000000010000000000000005");
-    assert_false(world.windows.has_ended);
+    assert_false(world.damage.has_ended);
     world.items[1].follows_gap = true;
     assert_string_equal(windows(), "[21 45][81 99]+");
 }
@@ -194,12 +201,12 @@ static void test_wal_that_is_on_its_way_is_no_gap(void **state)
     archive(1, 2, 3);
     archive_history_2();
     archive(2, 5, 6);
-    world.sources.timeline = 2;
-    world.sources.history = FORK_IN_5;
+    world.source.present = 2;
+    world.primary.history = FORK_IN_5;
     assert_string_equal(windows(), "[21 35] 000000010000000000000004");
-    world.sources.unarchived = (struct pg_position){.timeline = 1, .lsn = UINT64_C(4) * SEGMENT};
+    world.primary.unarchived = (struct pg_position){.timeline = 1, .lsn = UINT64_C(4) * SEGMENT};
     assert_string_equal(windows(), "[21 39]+");
-    assert_true(world.windows.awaits_wal);
+    assert_true(world.damage.awaits_wal);
 }
 
 static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
@@ -210,17 +217,17 @@ static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
     archive(1, 2, 6);
     archive(1, 8, 10);
     archive(2, 5, 20);
-    world.sources.timeline = 2;
-    world.sources.history = FORK_IN_5;
+    world.source.present = 2;
+    world.primary.history = FORK_IN_5;
     assert_string_equal(windows(), "[21 45] 00000002");
     archive_history_2();
     assert_string_equal(windows(), "[21 209]+");
-    world.sources.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000\n";
-    assert_string_equal(windows(), "[21 65][91 209]+ 000000010000000000000007");
+    world.primary.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000\n";
+    assert_string_equal(windows(), "[21 65][91 105][120 209]+ 000000010000000000000007");
     /* That timeline has ended with segment 10, and then with segment 11, which is missing. */
-    world.sources.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000 before 184549376\n";
+    world.primary.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000 before 184549376\n";
     assert_string_equal(windows(), "[21 65][91 209]+ 000000010000000000000007");
-    world.sources.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000 before 201326592\n";
+    world.primary.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000 before 201326592\n";
     assert_string_equal(windows(), "[21 65][91 105][120 209]+ 000000010000000000000007");
     world.backups.count = 1;
     assert_string_equal(windows(), "[21 65][120 209]+ 000000010000000000000007");
@@ -250,22 +257,19 @@ static void test_of_many_windows_the_oldest_and_the_newest_are_shown(void **stat
         archive(1, 20 + 2 * n, 20 + 2 * n);
     }
     list("}");
-    assert_non_null(backups_archive_why_unusable(&world.archive));
+    assert_non_null(backups_listing_why_unusable(&world.listing));
 }
 
 static void test_a_timeline_or_a_backup_of_another_cluster_is_found(void **state)
 {
     (void)state;
     archive_history_2();
-    windows();
-    assert_int_equal(world.windows.foreign_timeline, 2);
-    world.sources.timeline = 2;
-    world.sources.history = world.archived_history = FORK_IN_5;
-    windows();
-    assert_int_equal(world.windows.foreign_timeline, 0);
-    world.archived_history = "1\t0/4000000\tno recovery target specified\n";
-    windows();
-    assert_int_equal(world.windows.foreign_timeline, 2);
+    assert_int_equal(backups_find_foreign_timeline(&world.source, &world.primary, NULL), 2);
+    world.source.present = 2;
+    world.primary.history = FORK_IN_5;
+    assert_int_equal(backups_find_foreign_timeline(&world.source, &world.primary, FORK_IN_5), 0);
+    assert_int_equal(
+        backups_find_foreign_timeline(&world.source, &world.primary, "1\t0/4000000\tother\n"), 2);
     back_up(1, 1)->cluster = 0;
     assert_false(backups_belong_to_other(&world.backups, 8));
     back_up(1, 2);
@@ -343,9 +347,9 @@ static void test_the_last_sound_backup_stays_and_its_wal_for_one_more_period(voi
     expiry = backups_plan_expiry(&world.facts);
     assert_true(expiry.kept == &world.items[1] && expiry.first == NULL && expiry.keeps_diffs);
     assert_true(expiry.fulls == 3 && expiry.wal_fulls == 0);
-    world.facts.is_room_short = true;
+    world.program.total_bytes = 1000;
     assert_int_equal(backups_plan_expiry(&world.facts).wal_fulls, 2);
-    world.facts.is_room_short = false;
+    world.program.total_bytes = 0;
     back_up(1, 50)->is_broken = true;
     expiry = backups_plan_expiry(&world.facts);
     assert_true(expiry.first == &world.items[2] && expiry.fulls == 0 && expiry.wal_fulls == 0);
@@ -359,10 +363,31 @@ static void test_the_last_sound_backup_stays_and_its_wal_for_one_more_period(voi
     assert_ptr_equal(backups_plan_expiry(&world.facts).kept, &world.items[1]);
 }
 
-#define HELP(name, value) "pgBackRest - 'backup' command - '" name "' option help\n\nText.\n" value
-#define PROGRAM(version, expires, retention, type)                                     \
-    backups_read_program("pgBackRest " version "\n" HELP("expire-auto", expires) HELP( \
-        "repo-retention-full", retention) HELP("repo-retention-full-type", type) "room 512 9 2\n")
+#define OPTION(name, value) "\n  --" name "   what it does\n      " value
+#define PROGRAM(version, expires, retention, type)                              \
+    inquire(                                                                    \
+        "pgBackRest " version "\n",                                             \
+        OPTION("expire-auto", expires) OPTION("repo-retention-full", retention) \
+            OPTION("repo-retention-full-type", type))
+
+static struct backups_program inquire(const char *version, const char *options)
+{
+    const char *const answers[BACKUPS_ASK_NOTHING] = {
+        [BACKUPS_ASK_VERSION] = version,
+        [BACKUPS_ASK_OPTIONS] = options,
+        [BACKUPS_ASK_RETENTION] = "Text.\ncurrent:\n  repo1: 1\n  repo2: 9\n",
+        [BACKUPS_ASK_RETENTION_TYPE] = "Text.\ncurrent:\n  repo2: time\ndefault: count\n",
+        [BACKUPS_ASK_ROOM] = "512 9 2\n",
+    };
+    struct backups_inquiry inquiry = {.question = BACKUPS_ASK_VERSION};
+    struct backups_call call;
+
+    world.conf.directory = "/srv/backup";
+    while (backups_inquiry_ask(&inquiry, &world.conf, &call)) {
+        backups_inquiry_answer(&inquiry, answers[inquiry.question]);
+    }
+    return inquiry.program;
+}
 
 static void test_the_retention_of_the_users_file_holds(void **state)
 {
@@ -372,16 +397,16 @@ static void test_the_retention_of_the_users_file_holds(void **state)
         back_up(1, n);
     }
     assert_false(PROGRAM("2.40", "", "", "").annotates);
-    assert_false(PROGRAM("2.45", "current: false\n", "", "").expires);
-    assert_false(PROGRAM("2.45", "", "current: <multi>\n", "").expires);
-    assert_false(backups_read_program("pgBackRest 2.45\n").expires);
-    world.program = PROGRAM("2.45", "", "", "current: count\n");
+    assert_false(PROGRAM("2.45", "[current=false]", "", "").expires);
+    assert_false(PROGRAM("2.45", "", "[current=many]", "").expires);
+    assert_false(inquire("pgBackRest 2.45\n", NULL).expires);
+    world.program = PROGRAM("2.45", "", "", "[current=count]");
     assert_true(world.program.annotates && world.program.expires);
     assert_int_equal(world.program.free_bytes, 1024);
     assert_int_equal(backups_plan_expiry(&world.facts).fulls, 0);
-    world.program = PROGRAM("2.55.1", "", "current:\n  repo1: 1\n  repo2: 9\n", "");
+    world.program = PROGRAM("2.55.1", "", "[current=<multi>]", "");
     assert_int_equal(backups_plan_expiry(&world.facts).fulls, 1);
-    world.program = PROGRAM("2.45", "", "current: 1\n", "current: time\n");
+    world.program = PROGRAM("2.45", "", "[current=1]", "[current=time]");
     world.facts.now_wall_ms = DAY_MS + 250000;
     assert_int_equal(backups_plan_expiry(&world.facts).fulls, 3);
 }
@@ -407,6 +432,106 @@ static void test_a_public_reason_quotes_no_value(void **state)
     }
 }
 
+/* The plan of a machine that has only the repository. 0 seconds stand for the latest data. */
+static struct backups_plan plan_alone(uint64_t seconds)
+{
+    const struct backups_target target = {
+        .kind = seconds == 0 ? BACKUPS_TO_LATEST : BACKUPS_TO_TIME, .wall_us = seconds * 1000000};
+    struct backups_source source = world.source;
+
+    source.present = 0;
+    return backups_plan(&source, &target);
+}
+
+static void test_archiving_may_begin_on_any_timeline(void **state)
+{
+    (void)state;
+    world.source.present = 2;
+    world.primary.history = FORK_IN_5;
+    back_up(2, 7);
+    archive(2, 6, 9);
+    assert_string_equal(windows(), "[71 99]+");
+    assert_int_equal(plan_alone(0).verdict, BACKUPS_RESTORES);
+    assert_true(plan_alone(0).lacks_history && plan_alone(0).timeline == 2);
+    assert_int_equal(plan_alone(71).verdict, BACKUPS_RESTORES);
+    assert_int_equal(plan_alone(70).verdict, BACKUPS_TOO_EARLY);
+}
+
+static void test_both_sides_of_a_lost_history_restore_without_a_node(void **state)
+{
+    (void)state;
+    world.source.present = 2;
+    world.primary.history = FORK_IN_5;
+    text_copy_cut(world.backups.archive_max, BACKUPS_SEGMENT_SIZE, "000000020000000000000009");
+    back_up(1, 2);
+    back_up(2, 7);
+    archive(1, 2, 4);
+    archive(2, 5, 9);
+    assert_string_equal(windows(), "[21 45][71 99]+ 00000002");
+    for (uint64_t seconds = 1; seconds < 99; seconds++) {
+        const bool is_promised = (seconds >= 21 && seconds <= 45) || seconds >= 71;
+
+        assert_int_equal(plan_alone(seconds).verdict == BACKUPS_RESTORES, is_promised);
+    }
+    assert_ptr_equal(plan_alone(0).backup, &world.items[1]);
+    /* The backup is that of a copy. Or it is that of a clone, because timeline 1 goes on. */
+    world.items[1].cluster = 8;
+    assert_int_equal(plan_alone(0).verdict, BACKUPS_BRANCHES);
+    world.items[1].cluster = 7;
+    archive(1, 5, 8);
+    assert_int_equal(plan_alone(0).verdict, BACKUPS_BRANCHES);
+}
+
+static void test_folders_may_be_listed_in_any_order_and_behind_a_warning(void **state)
+{
+    (void)state;
+    back_up(1, 2);
+    archive(1, 512, 600);
+    archive(1, 2, 255);
+    list("P00   WARN: configuration file contains invalid option 'x'\n");
+    archive(1, 256, 550);
+    assert_int_equal(world.archive.run_count, 1);
+    assert_string_equal(windows(), "[21 6009]+");
+}
+
+static void test_a_backup_that_verify_passes_over_is_lost(void **state)
+{
+    (void)state;
+    back_up(1, 1);
+    text_copy_cut(back_up(1, 2)->label, BACKUPS_LABEL_SIZE, "2026-001F_2026-002D");
+    back_up(1, 4);
+    assert_null(verify(
+        "  backup: 2026-001F_2026-002D, status: valid\n  backup: 2026-004F, status: valid\n"));
+    assert_string_equal(world.backups.verified.words, " 2026-001F 2026-001F_2026-002D");
+}
+
+static void test_full_backups_by_hand_do_not_shorten_the_reach_while_there_is_room(void **state)
+{
+    static const uint64_t days[] = {3, 10, 17, 19, 19};
+    struct backups_expiry expiry;
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_SIZE(days); i++) {
+        back_up(1, i + 1)->stop_wall_ms = days[i] * DAY_MS;
+    }
+    world.conf.full_every_ms = 7 * DAY_MS;
+    world.facts.now_wall_ms = 20 * DAY_MS;
+    assert_int_equal(backups_plan_expiry(&world.facts).fulls, 2);
+    world.conf.keep_days = 7;
+    assert_int_equal(backups_plan_expiry(&world.facts).fulls, 4);
+    world.items[1].is_broken = true;
+    assert_int_equal(backups_plan_expiry(&world.facts).fulls, 5);
+    world.items[1].is_broken = false;
+    world.program = (struct backups_program){.total_bytes = 1000, .free_bytes = 40};
+    for (uint32_t fulls = 4; fulls >= 2; fulls--, world.backups.items++, world.backups.count--) {
+        expiry = backups_plan_expiry(&world.facts);
+        assert_int_equal(expiry.fulls, fulls);
+        assert_int_equal(expiry.yields, fulls < 4);
+    }
+    expiry = backups_plan_expiry(&world.facts);
+    assert_true(expiry.fulls == 2 && !expiry.yields);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -425,6 +550,12 @@ int main(void)
             test_the_last_sound_backup_stays_and_its_wal_for_one_more_period, begin),
         cmocka_unit_test_setup(test_the_retention_of_the_users_file_holds, begin),
         cmocka_unit_test_setup(test_a_public_reason_quotes_no_value, begin),
+        cmocka_unit_test_setup(test_archiving_may_begin_on_any_timeline, begin),
+        cmocka_unit_test_setup(test_both_sides_of_a_lost_history_restore_without_a_node, begin),
+        cmocka_unit_test_setup(test_folders_may_be_listed_in_any_order_and_behind_a_warning, begin),
+        cmocka_unit_test_setup(test_a_backup_that_verify_passes_over_is_lost, begin),
+        cmocka_unit_test_setup(
+            test_full_backups_by_hand_do_not_shorten_the_reach_while_there_is_room, begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "backup/pgbackrest/call.h"
+#include "backup/pgbackrest/shell.h"
 #include "base/assert.h"
 #include "tests/lib/test.h"
 
@@ -24,17 +26,20 @@ static void read_with(const char *key, const char *value)
 
 static void test_a_stanza_alone_asks_for_daily_backups_and_for_no_expiry(void **state)
 {
-    char line[200];
-    struct text text;
+    const struct backups_order order = {
+        .program = &(struct backups_program){0          },
+           .server = { "/data", 5432, "postgres", "postgres"}
+    };
+    struct backups_call call;
 
     (void)state;
     read_with("ttl", "2");
     assert_int_equal(problems.count, 0);
     assert_int_equal(dynamic.backup.every_ms, 86400000);
     assert_int_equal(dynamic.backup.at_ms, 7200000);
-    text_init(&text, line, sizeof line);
-    backup_add_backup(&text, &dynamic.backup, false);
-    assert_null(strstr(line, "retention"));
+    assert_int_equal(dynamic.backup.keep_days, 0);
+    backups_call_backup(&call, &dynamic.backup, &order);
+    assert_null(memmem(call.words, call.used, "retention", strlen("retention")));
     read_with("auto_backup.at", "23:59");
     assert_int_equal(dynamic.backup.at_ms, 86340000);
 }

@@ -7,52 +7,44 @@
 #include <string.h>
 
 #include "backup/pgbackrest/info_yaml.h"
+#include "backup/pgbackrest/output.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/kit/await.h"
 #include "cli/kit/recovery/links_sys.h"
+#include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
-#include "conf/backup.h"
-#include "conf/backup_speed.h"
 #include "conf/size_sys.h"
 #include "conf/tree_json.h"
 #include "findings/collect/restore_sys.h"
 
-#define COMMAND_SIZE (BACKUP_COMMAND_SIZE + (size_t)FETCH_TABLESPACES_MAX * 2 * DIRS_PATH_SIZE)
-#define MB           UINT64_C(1000000)
+#define MAP_OPTION "--tablespace-map="
+#define MB         UINT64_C(1000000)
 
 #define SEGMENT_BYTES_MAX ((size_t)1 << 30)
-
-/* Exit statuses of pgBackRest. */
-enum {
-    NOT_ARCHIVED = 1,
-    BAD_CHECKSUM = 26,
-    BAD_FORMAT = 29,
-    BAD_READ = 42,
-    FILE_MISSING = 55,
-    BAD_CIPHER = 95
-};
 
 /* One call of pgBackRest. */
 struct call {
     const struct recovery *recovery;
     struct await progress;
-    struct text command;
+    struct backups_call words;
+    uint32_t map_count; /* So many of `maps` come before the last word. */
     struct text output;
+    struct text errors;
 };
 
-/* With exec the program ends together with this process. */
-static struct call begin_call(const struct recovery *recovery, const char *data)
+/* These options can be longer than all that a struct backups_call takes. */
+static char maps[FETCH_TABLESPACES_MAX][2 * DIRS_PATH_SIZE];
+
+static struct call begin_call(const struct recovery *recovery)
 {
-    static char command[COMMAND_SIZE];
     static char output[BACKUPS_JSON_MAX];
+    static char errors[BACKUPS_JSON_MAX];
     struct call call = {.recovery = recovery, .progress = await_begin(NULL, AWAIT_FOR_EVER, 0)};
 
     text_init(&call.output, output, sizeof output);
-    text_init(&call.command, command, sizeof command);
-    text_add(&call.command, "exec ");
-    backup_add_command(&call.command, &recovery->backup, data);
+    text_init(&call.errors, errors, sizeof errors);
     return call;
 }
 
@@ -67,42 +59,56 @@ static void tell_progress(void *argument)
     }
 }
 
+static enum status judge(const struct call *call, int code, struct err *err)
+{
+    if (code == 0) {
+        return STATUS_OK;
+    }
+    if (code == BACKUPS_EXIT_NOT_ARCHIVED) {
+        return ERR(err, NOT_FOUND, "the archive lacks a file. %s", call->errors.data);
+    }
+    (void)fprintf(stderr, "%s%s", call->output.data, call->errors.data);
+    switch (code) {
+    case BACKUPS_EXIT_BAD_CHECKSUM:
+    case BACKUPS_EXIT_BAD_FORMAT:
+    case BACKUPS_EXIT_BAD_READ:
+    case BACKUPS_EXIT_FILE_MISSING:
+    case BACKUPS_EXIT_BAD_CIPHER:
+        return ERR(err, CORRUPT, "a file of the repository is missing or damaged");
+    default:
+        return ERR(err, IO, "pgBackRest has failed or was interrupted");
+    }
+}
+
 static enum status run_call(struct call *call, bool is_long, struct err *err)
 {
+    const char *argv[BACKUPS_CALL_WORDS_MAX + FETCH_TABLESPACES_MAX + 1] = {NULL};
+    const uint32_t last = call->words.count - 1;
     const struct run run = {
-        .argv = (const char *const[]){"/bin/sh", "-c", call->command.data, NULL},
+        .argv = argv,
         .argument = call,
         .limit_ms = is_long ? 0 : RUN_SHORT_MS,
         .output = &call->output,
-        .tick = is_long ? tell_progress : NULL
+        .errors = &call->errors,
+        .tick = is_long ? tell_progress : NULL,
     };
 
-    if (text_overflowed(&call->command)) {
+    if (call->words.overflow) {
         return ERR(err, INVALID, "the paths are too long for a command of pgBackRest");
     }
-    switch (run_process(&run, err)) {
-    case 0:
-        return STATUS_OK;
-    case NOT_ARCHIVED:
-        return ERR(err, NOT_FOUND, "the archive lacks a file. %s", call->output.data);
-    case BAD_CHECKSUM:
-    case BAD_FORMAT:
-    case BAD_READ:
-    case FILE_MISSING:
-    case BAD_CIPHER:
-        (void)fputs(call->output.data, stderr);
-        return ERR(err, CORRUPT, "a file of the repository is missing or damaged");
-    default:
-        (void)fputs(call->output.data, stderr);
-        return ERR(err, IO, "pgBackRest has failed or was interrupted");
+    backups_call_list(&call->words, argv);
+    argv[last + call->map_count] = argv[last];
+    for (uint32_t i = 0; i < call->map_count; i++) {
+        argv[last + i] = maps[i];
     }
+    return judge(call, run_process(&run, err), err);
 }
 
 enum status fetch_wal(
     const struct recovery *recovery, const char *data, const char *name, char **bytes,
     size_t *length, struct err *err)
 {
-    struct call call = begin_call(recovery, data);
+    struct call call = begin_call(recovery);
     char dir[] = "/tmp/" PRODUCT_NAME ".XXXXXX";
     char path[LINKS_FILE_SIZE];
     enum status status;
@@ -112,7 +118,7 @@ enum status fetch_wal(
         return ERR(err, IO, "could not make a directory in /tmp: %s", strerror(errno));
     }
     (void)snprintf(path, sizeof path, "%s/wal", dir);
-    text_addf(&call.command, " --no-archive-async" BACKUP_QUIET " archive-get %s %s", name, path);
+    backups_call_get_wal(&call.words, &recovery->backup, data, name, path);
     status = run_call(&call, false, err);
     status =
         status != STATUS_OK ? status : file_read_alloc(path, SEGMENT_BYTES_MAX, bytes, length, err);
@@ -167,7 +173,7 @@ static enum status ask_for_tablespaces(
     const struct recovery *recovery, struct fetch_tablespaces *tablespaces, struct err *err)
 {
     static char memory[BACKUPS_JSON_MAX];
-    struct call call = begin_call(recovery, NULL);
+    struct call call = begin_call(recovery);
     struct node *info = NULL;
     struct tree tree;
     enum status status;
@@ -175,11 +181,12 @@ static enum status ask_for_tablespaces(
     tablespaces->count = 0;
     tablespaces->newer[0] = '\0';
     tree_init(&tree, memory, sizeof memory);
-    backup_add_option(&call.command, "set", recovery->plan.label);
-    text_add(&call.command, " --log-level-console=off --log-level-stderr=error --output=json info");
+    backups_call_info(&call.words, &recovery->backup, recovery->plan.label);
     status = run_call(&call, false, err);
     if (status == STATUS_OK) {
-        status = tree_json_parse(&tree, call.output.data, call.output.length, &info, err);
+        const char *answer = backups_skip_warnings(call.output.data);
+
+        status = tree_json_parse(&tree, answer, strlen(answer), &info, err);
     }
     return status != STATUS_OK ? status : read_tablespaces(info, tablespaces, err);
 }
@@ -227,43 +234,64 @@ static enum status move_up(const char *path, const char *name, void *context, st
     return file_rename(path, recovery_path(context, name), err);
 }
 
-/* pgBackRest's own file may have options for a restore in place. Without them it writes only into
- * empty directories, and only into those that are named here. */
+/* 0 if the user has a process-max. If the question fails, the restore itself says why. */
+static uint64_t count_processors(const struct recovery *recovery)
+{
+    const struct repository repository = {.backup = recovery->backup};
+    struct backups_call call;
+    char *help = NULL;
+    struct err err;
+    bool is_unset;
+
+    backups_call_option(&call, &recovery->backup, "restore", "process-max");
+    is_unset = repository_run(&repository, &call, &help, &err) == STATUS_OK &&
+               backups_find_own_value(help) == NULL;
+    free(help);
+    return is_unset ? size_own().processors : 0;
+}
+
+static void map_tablespace(struct call *call, const struct fetch_tablespace *item)
+{
+    struct text map;
+
+    text_init(&map, maps[call->map_count++], sizeof maps[0]);
+    if (call->recovery->use == RECOVERY_COPY) {
+        text_addf(
+            &map, MAP_OPTION "%s=%s/tablespace-%s", item->oid, call->recovery->dir, item->oid);
+    } else {
+        text_addf(&map, MAP_OPTION "%s=%s" RESTORE_NEW, item->oid, item->place);
+    }
+}
+
 enum status fetch_backup(struct recovery *recovery, struct err *err)
 {
-    static const char options[] =
-        " --no-delta --no-link-all --reset-link-map --reset-tablespace-map-all --reset-db-include"
-        " --reset-db-exclude --reset-recovery-option --target-timeline=current" BACKUP_QUIET
-        " restore";
     static struct fetch_tablespaces tablespaces;
     const bool is_copy = recovery->use == RECOVERY_COPY;
     /* A copy has its tablespaces in its data directory, which pgBackRest would refuse. */
     const char *data =
         LINKS_PATH("%s%s", recovery->dir, is_copy ? "/" PRODUCT_NAME ".fetched" : "");
+    const struct backups_fetch fetch = {
+        .label = recovery->plan.label,
+        .data_dir = data,
+        .spool_dir = LINKS_PATH("%s/no-spool", recovery->dir),
+        .processors = count_processors(recovery),
+    };
     struct call call;
 
     if (fetch_find_tablespaces(recovery, &tablespaces, err) != STATUS_OK) {
         return err->status;
     }
-    call = begin_call(recovery, data);
-    backup_add_option(&call.command, "set", recovery->plan.label);
-    /* A restore empties the spool, which the primary may use. */
-    backup_add_option(&call.command, "spool-path", recovery_path(recovery, "no-spool"));
+    call = begin_call(recovery);
+    backups_call_restore(&call.words, &recovery->backup, &fetch);
     for (uint32_t i = 0; i < tablespaces.count && recovery->use != RECOVERY_ALONE; i++) {
-        const struct fetch_tablespace *item = &tablespaces.items[i];
-        const char *place = is_copy ? LINKS_PATH("%s/tablespace-%s", recovery->dir, item->oid)
-                                    : LINKS_PATH("%s" RESTORE_NEW, item->place);
-
-        backup_add_option(&call.command, "tablespace-map", LINKS_PATH("%s=%s", item->oid, place));
+        map_tablespace(&call, &tablespaces.items[i]);
     }
-    backup_speed_add_restore(&call.command, &recovery->backup, size_own().processors);
-    text_add(&call.command, options);
     (void)printf("Restoring the backup into \"%s\"\n", recovery->dir);
     if (run_call(&call, true, err) != STATUS_OK) {
         /* A label begins with that of its full backup. */
         const size_t full = strcspn(recovery->plan.label, "_");
 
-        if (strstr(call.output.data, LINKS_PATH("/%.*s/", (int)full, recovery->plan.label)) !=
+        if (strstr(call.errors.data, LINKS_PATH("/%.*s/", (int)full, recovery->plan.label)) !=
             NULL) {
             recovery->plan.label[full] = '\0';
         }

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/pgbackrest/call.h"
+#include "backup/pgbackrest/shell.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
@@ -16,7 +18,6 @@
 #include "cli/kit/recovery/scan_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/run_sys.h"
-#include "conf/backup.h"
 #include "findings/collect/restore_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/record.h"
@@ -129,18 +130,22 @@ static void add_target(const struct recovery *recovery, struct text *conf)
         &recovery->backup, NULL,
         "--pg1-path=\"$PWD\" --no-archive-async" BACKUP_QUIET " " BACKUP_GET, bytes);
     settings_add(conf, "restore_command", bytes);
-    if (recovery->plan.last_lsn != 0 || recovery->target.kind == RECOVERY_LSN) {
+    if (recovery->plan.last_lsn != 0 || recovery->target.kind == BACKUPS_TO_LSN) {
         const bool is_last = recovery->plan.last_lsn != 0;
 
         pg_lsn_print(is_last ? recovery->plan.last_lsn : recovery->target.lsn, bytes);
         settings_add(conf, "recovery_target_lsn", bytes);
         settings_add(conf, "recovery_target_inclusive", is_last ? "on" : "off");
-    } else if (recovery->target.kind == RECOVERY_TIME) {
+    } else if (recovery->target.kind == BACKUPS_TO_TIME) {
         settings_add(
             conf, "recovery_target_time",
             recovery_print_time(recovery, recovery->target.wall_us, bytes));
     }
-    text_addf(conf, "recovery_target_timeline = '%" PRIu32 "'\n", recovery->plan.line);
+    if (recovery->plan.lacks_history) { /* PostgreSQL refuses the number of such a timeline. */
+        text_add(conf, "recovery_target_timeline = 'current'\n");
+    } else {
+        text_addf(conf, "recovery_target_timeline = '%" PRIu32 "'\n", recovery->plan.line);
+    }
     text_add(conf, "recovery_target_action = 'promote'\n");
 }
 
@@ -393,7 +398,7 @@ static enum status replay_to_target(struct recovery *recovery, struct err *err)
         warn_of_copies(recovery, begun_wall_ms);
     }
     if (is_short) {
-        to_end.target.kind = RECOVERY_LATEST;
+        to_end.target.kind = BACKUPS_TO_LATEST;
         status = scan_judge_end(recovery, commit_us, err);
         if (status != STATUS_OK && recovery->plan.closing_lsn != 0) {
             recovery->plan.least_lsn = recovery->plan.closing_lsn;
@@ -426,6 +431,10 @@ static enum status make(struct recovery *recovery, struct err *err)
     while (status == STATUS_OK && (status = fetch_a_whole_backup(recovery, err)) == STATUS_OK) {
         const uint64_t last_lsn = recovery->plan.last_lsn;
 
+        if (recovery->use == RECOVERY_ALONE &&
+            server_read_control(recovery->programs, dir, &recovery->of_backup, err) != STATUS_OK) {
+            return err->status;
+        }
         (void)printf("Replaying WAL from the archive\n");
         status = keep_config(recovery, false, err);
         status = status != STATUS_OK ? status : replay_to_target(recovery, err);

@@ -8,6 +8,7 @@
 #ifndef PGBATON_CLI_KIT_RECOVERY_RECOVERY_SYS_H
 #define PGBATON_CLI_KIT_RECOVERY_RECOVERY_SYS_H
 
+#include "backup/plan.h"
 #include "base/when.h"
 #include "cli/kit/dirs_sys.h"
 #include "cli/kit/server_sys.h"
@@ -19,11 +20,7 @@ enum recovery_use {
 };
 
 struct recovery_target {
-    enum recovery_kind {
-        RECOVERY_TIME,
-        RECOVERY_LSN,
-        RECOVERY_LATEST
-    } kind;
+    enum backups_target_kind kind;
     struct when when; /* With a date and a zone. The other kinds have the present time. */
     uint64_t wall_ms;
     uint64_t wall_us; /* Only a time has this, ... */
@@ -32,11 +29,12 @@ struct recovery_target {
 
 /* The plan has no pointers, so it can come from another process. */
 struct recovery_plan {
-    uint32_t line;     /* The timeline that the recovery follows. */
-    uint32_t timeline; /* The one on which the cluster writes. */
-    uint32_t highest;  /* That one, or a higher one that the archive has. */
-    bool is_named;     /* The user has chosen the line, so it may be that of another cluster. */
-    bool has_primary;  /* The caller has given `timeline`. */
+    uint32_t line;      /* The timeline that the recovery follows. */
+    uint32_t timeline;  /* The one on which the cluster writes. */
+    uint32_t highest;   /* That one, or a higher one that the archive has. */
+    bool is_named;      /* The user has chosen the line, so it may be that of another cluster. */
+    bool has_primary;   /* The caller has given `timeline`. */
+    bool lacks_history; /* `line` is that of the backup, and nobody has its history. */
     enum recovery_pages {
         RECOVERY_PAGES_SOUND,
         RECOVERY_PAGES_AVOIDED, /* A newer backup with damaged pages is the last resort. */
@@ -66,11 +64,15 @@ struct recovery {
     const char *live_config; /* and its postgresql.conf. */
     uint32_t cluster;        /* As in the annotation of a backup; 0: not known. */
     struct recovery_plan plan;
+    struct controldata of_backup; /* RECOVERY_ALONE: the control file before the replay. */
 };
 
 /* Reads the option --to: a time, an LSN or "latest". */
 MUST_CHECK enum status recovery_read_target(
     const char *typed, bool needs_zone, struct recovery_target *target, struct err *err);
+
+/* Prints a time in both zones, and how long ago it was. */
+void recovery_tell_target(const struct recovery *recovery);
 
 /* Prints in the zone of the target, so that people can compare times. Returns `bytes`. */
 const char *recovery_print_time(const struct recovery *recovery, uint64_t wall_us, char *bytes);

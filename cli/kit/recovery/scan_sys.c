@@ -11,6 +11,20 @@
 
 #define SEGMENTS_BACK 16
 
+/* Without a history the whole line is one timeline, as that of timeline 1 is. */
+static enum status read_history(
+    const struct recovery *recovery, const char *data, char **history, struct err *err)
+{
+    const uint32_t timeline = recovery->plan.lacks_history ? 1 : recovery->plan.line;
+    char name[WAL_SEGMENT_NAME_SIZE];
+
+    if (timelines_read(data, timeline, history, err) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    wal_file_print(timeline, 0, (struct wal_shape){0}, name);
+    return fetch_wal(recovery, data, name, history, NULL, err);
+}
+
 /* Reads the plan's line from the segment of `lsn` on, until the search or the archive ends. */
 static enum status scan(
     const struct recovery *recovery, uint64_t lsn, struct stop_search *search, struct err *err)
@@ -22,10 +36,8 @@ static enum status scan(
     char *history = NULL;
     enum status status = STATUS_OK;
 
-    wal_file_print(recovery->plan.line, 0, search->shape, name);
     if (server_read_control(recovery->programs, data, &control, err) != STATUS_OK ||
-        (timelines_read(data, recovery->plan.line, &history, err) != STATUS_OK &&
-         fetch_wal(recovery, data, name, &history, NULL, err) != STATUS_OK)) {
+        read_history(recovery, data, &history, err) != STATUS_OK) {
         return err->status;
     }
     search->shape = (struct wal_shape){control.segment_bytes, control.page_bytes};
@@ -69,18 +81,25 @@ uint64_t scan_last_commit_us(
 enum status scan_judge_end(const struct recovery *recovery, uint64_t commit_us, struct err *err)
 {
     const struct recovery_target *target = &recovery->target;
-    char time[WHEN_SIZE];
 
-    if (target->kind == RECOVERY_TIME &&
+    if (target->kind == BACKUPS_TO_TIME &&
         (target->wall_us <= commit_us || target->wall_ms == recovery->plan.first_wall_ms)) {
         return STATUS_OK;
     }
+    return scan_refuse_end(recovery, commit_us, err);
+}
+
+enum status scan_refuse_end(const struct recovery *recovery, uint64_t commit_us, struct err *err)
+{
+    const struct recovery_target *target = &recovery->target;
+    char time[WHEN_SIZE];
+
     return ERR(
         err, NOT_FOUND,
         "the archive does not reach that %s. It has %s%s, so either nothing was committed later, "
         "or later WAL is missing or cannot be read. Choose that time or an earlier one. If there "
         "were later commits, repair the archive",
-        target->kind == RECOVERY_TIME ? "time" : "position",
+        target->kind == BACKUPS_TO_TIME ? "time" : "position",
         commit_us == 0 ? "no commit after the backup, which reaches " : "commits up to ",
         recovery_print_time(
             recovery, commit_us != 0 ? commit_us : recovery->plan.first_wall_ms * 1000, time));
@@ -119,7 +138,7 @@ enum status scan_tablespaces(struct recovery *recovery, struct err *err)
     recovery->plan.last_lsn = search.before_lsn != 0 ? search.before_lsn : search.last_lsn;
     search.is_over |=
         recovery->plan.closing_lsn != 0 && search.last_lsn > recovery->plan.closing_lsn;
-    return search.last_lsn != 0 && (search.is_over || recovery->target.kind == RECOVERY_LATEST)
+    return search.last_lsn != 0 && (search.is_over || recovery->target.kind == BACKUPS_TO_LATEST)
                ? STATUS_OK
                : scan_judge_end(recovery, search.last_wall_us, err);
 }

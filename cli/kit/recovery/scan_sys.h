@@ -23,4 +23,7 @@ uint64_t scan_last_commit_us(
 MUST_CHECK enum status scan_judge_end(
     const struct recovery *recovery, uint64_t commit_us, struct err *err);
 
+/* Only gives that error. */
+enum status scan_refuse_end(const struct recovery *recovery, uint64_t commit_us, struct err *err);
+
 #endif

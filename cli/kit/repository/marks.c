@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/shell.h"
+#include "cli/kit/dirs_sys.h"
 #include "conf/backup.h"
 
 #define REPOSITORIES 4
@@ -22,15 +24,11 @@ bool marks_has(const char *marks, const char *node)
 
 enum status marks_read(const struct repository *repository, char **marks, struct err *err)
 {
-    char line[BACKUP_COMMAND_SIZE];
-    struct text text;
+    struct backups_call call;
 
-    text_init(&text, line, sizeof line);
-    text_add(&text, "exec ");
-    backup_add_command(&text, &repository->backup, NULL);
-    text_addf(
-        &text, BACKUP_QUIET " --repo=1 repo-ls " BACKUP_MARKS "/%s", repository->backup.stanza);
-    return repository_run(repository, line, marks, err);
+    backups_call_names(
+        &call, &repository->backup, DIRS_PATH(BACKUP_MARKS "/%s", repository->backup.stanza));
+    return repository_run(repository, &call, marks, err);
 }
 
 static void add_variable(struct text *line, const char *name, const char *value)
@@ -74,6 +72,7 @@ enum status marks_leave(
     char path[REPOSITORY_OPTION_SIZE];
     char line[2 * BACKUP_COMMAND_SIZE];
     struct text text;
+    struct backups_call call;
     enum status status = STATUS_OK;
 
     if (repository_read_option(repository, "repo-type", type, err) != STATUS_OK ||
@@ -98,7 +97,9 @@ enum status marks_leave(
     } else {
         status = add_stanza(repository, node, &text, err);
     }
-    status = status != STATUS_OK ? status : repository_run(repository, line, NULL, err);
+    backups_call_init(&call, "/bin/sh -c");
+    backups_call_add(&call, "%s", line);
+    status = status != STATUS_OK ? status : repository_run(repository, &call, NULL, err);
     if (status != STATUS_OK) {
         err_add_context(err, "this machine cannot write to the repository");
     }

@@ -4,33 +4,28 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/output.h"
 #include "base/assert.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "cli/kit/run_sys.h"
-#include "conf/backup.h"
 
-#define LIMIT_MS       60000
-#define ERRORS_SIZE    2048
-#define LEAST_FOR_HOST 55
-#define LISTING_SIZE   ((size_t)256 << 20) /* For two million files. Unused pages cost nothing. */
+#define LIMIT_MS    60000
+#define ERRORS_SIZE 2048
 
-/* The first version of pgBackRest 2 that knows a version of PostgreSQL. */
-static const struct {
-    uint32_t major;
-    uint32_t least;
-} needs[] = {
-    {18, 55},
-    {17, 52},
-    {16, 46},
-    {0,  33}, /* It has the option --repo. */
-};
+/* --- Calls --- */
 
-static int run_shell(
-    const struct repository *repository, const char *line, struct run how, struct err *err)
+static int run_call(
+    const struct repository *repository, const struct backups_call *call, struct run how,
+    struct err *err)
 {
-    const char *const argv[] = {"/bin/sh", "-c", line, NULL};
+    const char *argv[BACKUPS_CALL_WORDS_MAX + 1];
 
+    if (call->overflow) {
+        (void)ERR(err, INVALID, "the paths are too long for a command of pgBackRest");
+        return RUN_FAILED;
+    }
+    backups_call_list(call, argv);
     how.argv = argv;
     how.user = RUN_POSTGRES;
     how.dir = "/";
@@ -38,9 +33,10 @@ static int run_shell(
     return run_process(&how, err);
 }
 
-static enum status judge(int code, uint64_t limit_ms, const char *errors, struct err *err)
+static enum status judge(int code, const struct run *how, struct err *err)
 {
-    const char *error = strstr(errors, "ERROR: ");
+    const char *errors = backups_skip_warnings(how->errors->data);
+    char error[sizeof err->text];
 
     if (code == 0) {
         return STATUS_OK;
@@ -48,7 +44,7 @@ static enum status judge(int code, uint64_t limit_ms, const char *errors, struct
     if (code == RUN_TIMED_OUT) {
         return ERR(
             err, TIMEOUT, "the repository does not answer for %d s; see whether its server runs",
-            (int)(limit_ms / 1000));
+            (int)(how->limit_ms / 1000));
     }
     if (code == RUN_FAILED) {
         return err->status;
@@ -57,66 +53,107 @@ static enum status judge(int code, uint64_t limit_ms, const char *errors, struct
         return ERR(
             err, NOT_FOUND, "this machine has no pgBackRest; install the package " BACKUP_PROGRAM);
     }
-    errors = error == NULL ? errors : error + strlen("ERROR: ");
-    return ERR(
-        err, REFUSED, "%s%.*s",
-        error == NULL ? "" : "pgBackRest says: ", (int)text_line_length(errors),
-        errors[0] == '\0' ? "pgBackRest has failed" : errors);
+    if (backups_find_error(how->output->data, errors, error, sizeof error)) {
+        return ERR(err, REFUSED, "pgBackRest says: %s", error);
+    }
+    if (errors[0] == '\0') {
+        return ERR(err, REFUSED, "pgBackRest has failed with status %d", code);
+    }
+    return ERR(err, REFUSED, "%.*s", (int)text_line_length(errors), errors);
+}
+
+/* `how` has a place for the output. */
+static enum status run_quietly(
+    const struct repository *repository, const struct backups_call *call, struct run how,
+    struct err *err)
+{
+    char said[ERRORS_SIZE];
+    struct text errors;
+
+    text_init(&errors, said, sizeof said);
+    how.errors = &errors;
+    return judge(run_call(repository, call, how, err), &how, err);
 }
 
 static enum status capture(
-    const struct repository *repository, const char *line, uint64_t limit_ms, size_t size,
+    const struct repository *repository, const struct backups_call *call, struct run how,
     char **output, struct err *err)
 {
-    char *bytes = malloc(size);
-    char said[ERRORS_SIZE];
+    static char bytes[BACKUPS_JSON_MAX + 1];
     struct text text;
-    struct text errors;
-    const struct run how = {.limit_ms = limit_ms, .output = &text, .errors = &errors};
     enum status status;
 
-    ASSERT(bytes != NULL);
-    text_init(&text, bytes, size);
-    text_init(&errors, said, sizeof said);
-    status = judge(run_shell(repository, line, how, err), limit_ms, said, err);
+    text_init(&text, bytes, sizeof bytes);
+    how.output = &text;
+    status = run_quietly(repository, call, how, err);
     if (text_overflowed(&text)) {
-        status = ERR(err, FULL, "the repository has too many files; let old backups expire");
+        return ERR(err, FULL, "the repository has too many files; let old backups expire");
     }
     if (status == STATUS_OK && output != NULL) {
-        *output = realloc(bytes, text.length + 1);
+        *output = strdup(backups_skip_warnings(bytes));
         ASSERT(*output != NULL);
-    } else {
-        free(bytes);
     }
     return status;
 }
 
 enum status repository_run(
-    const struct repository *repository, const char *line, char **output, struct err *err)
-{
-    return capture(repository, line, LIMIT_MS, BACKUPS_JSON_MAX + 1, output, err);
-}
-
-enum status repository_capture(
-    const struct repository *repository, const char *line, uint64_t limit_ms, char **output,
+    const struct repository *repository, const struct backups_call *call, char **output,
     struct err *err)
 {
-    return capture(repository, line, limit_ms, LISTING_SIZE, output, err);
+    return capture(repository, call, (struct run){.limit_ms = LIMIT_MS}, output, err);
 }
+
+enum status repository_run_slow(
+    const struct repository *repository, const struct backups_call *call, char **output,
+    struct err *err)
+{
+    return capture(repository, call, (struct run){.limit_ms = RUN_SHORT_MS}, output, err);
+}
+
+enum status repository_stream(
+    const struct repository *repository, const struct backups_call *call,
+    const struct repository_reader *reader, struct err *err)
+{
+    char beginning[ERRORS_SIZE];
+    struct text text;
+    const struct run how = {
+        .limit_ms = reader->standstill_ms,
+        .limits_standstill = true,
+        .output = &text,
+        .take = reader->take,
+        .argument = reader->owner,
+    };
+
+    text_init(&text, beginning, sizeof beginning);
+    return run_quietly(repository, call, how, err);
+}
+
+bool repository_run_shown(
+    const struct repository *repository, const struct backups_call *call, const char *host,
+    const char *password)
+{
+    const struct run how = {
+        .password = password, .variable = host != NULL ? "PGHOST" : NULL, .value = host};
+    struct err err;
+    const int status = run_call(repository, call, how, &err);
+
+    if (status < 0) {
+        (void)fprintf(stderr, "Error: %s\n", err.text);
+    }
+    return status == 0;
+}
+
+/* --- The stanza, and the program --- */
 
 enum status repository_read(
     const struct repository *repository, struct backups *backups, struct err *err)
 {
-    char line[BACKUP_COMMAND_SIZE];
-    struct text text;
+    struct backups_call call;
     char *json = NULL;
     enum status status;
 
-    text_init(&text, line, sizeof line);
-    text_add(&text, "exec ");
-    backup_add_command(&text, &repository->backup, NULL);
-    text_add(&text, BACKUP_INFO);
-    status = repository_run(repository, line, &json, err);
+    backups_call_info(&call, &repository->backup, NULL);
+    status = repository_run(repository, &call, &json, err);
     if (status == STATUS_OK) {
         status = backups_parse(json, strlen(json), backups, err);
         free(json);
@@ -127,90 +164,108 @@ enum status repository_read(
     return status;
 }
 
-/* 45 for version 2.45. A version after 2 counts as new enough. */
-static enum status read_version(
-    const struct repository *repository, uint32_t *minor, struct err *err)
+enum status repository_read_version(
+    const struct repository *repository, uint32_t *version, struct err *err)
 {
-    static const char begin[] = "pgBackRest 2.";
-    char *version = NULL;
-    const enum status status =
-        repository_run(repository, "exec " BACKUP_PROGRAM " version", &version, err);
+    struct backups_call call;
+    char *output = NULL;
 
-    *minor = status == STATUS_OK && text_starts_with(version, begin)
-                 ? (uint32_t)strtoul(version + strlen(begin), NULL, 10)
-                 : UINT32_MAX;
-    free(version);
-    return status;
+    backups_call_init(&call, BACKUP_PROGRAM " version");
+    if (repository_run(repository, &call, &output, err) != STATUS_OK) {
+        return err->status;
+    }
+    *version = backups_read_version(output);
+    free(output);
+    return STATUS_OK;
+}
+
+struct backups_program repository_read_program(const struct repository *repository)
+{
+    struct backups_inquiry inquiry = {.question = BACKUPS_ASK_VERSION};
+    struct backups_call call;
+    struct err err; /* What is not known is 0, and the call that needs it says what is wrong. */
+
+    while (backups_inquiry_ask(&inquiry, &repository->backup, &call)) {
+        char *output = NULL;
+        const enum status status = repository_run(repository, &call, &output, &err);
+
+        backups_inquiry_answer(&inquiry, status == STATUS_OK ? output : NULL);
+        free(output);
+    }
+    return inquiry.program;
 }
 
 enum status repository_check_program(
     const struct repository *repository, uint32_t major, struct err *err)
 {
-    uint32_t minor = 0;
-    const enum status status = read_version(repository, &minor, err);
-    size_t i = 0;
+    const uint32_t least = backups_least_version(major);
+    uint32_t version = 0;
 
-    while (needs[i].major > major) {
-        i++;
+    if (repository_read_version(repository, &version, err) != STATUS_OK) {
+        return err->status;
     }
-    return minor >= needs[i].least
-               ? status
-               : ERR(err, INVALID,
-                     "this machine has pgBackRest 2.%u, which is too old for PostgreSQL %u; "
-                     "install version 2.%u or later",
-                     (unsigned)minor, (unsigned)major, (unsigned)needs[i].least);
+    if (version != 0 && version < least) {
+        return ERR(
+            err, INVALID,
+            "this machine has pgBackRest 2.%u, which is too old for PostgreSQL %u; "
+            "install version 2.%u or later",
+            (unsigned)version, (unsigned)major, (unsigned)least);
+    }
+    return STATUS_OK;
 }
 
-/* `help` ends with "current: VALUE" and "default: VALUE". With several repositories, newer versions
- * put a line "repoN: VALUE" for each below "current:". `before` sets variables. */
+/* --- Its options --- */
+
+/* `how` may set a variable. */
 static enum status read_option(
-    const struct repository *repository, const char *before, const char *name,
+    const struct repository *repository, struct run how, const char *name,
     char value[REPOSITORY_OPTION_SIZE], struct err *err)
 {
-    static const char *const labels[] = {"\n  repo1: ", "\ncurrent: ", "\ndefault: "};
-    char line[BACKUP_COMMAND_SIZE];
+    struct backups_call call;
     char *help = NULL;
+    const char *found;
     struct text text;
-    enum status status;
 
-    text_init(&text, line, sizeof line);
-    text_addf(&text, "%sexec ", before);
-    backup_add_command(&text, &repository->backup, NULL);
-    text_addf(&text, " help backup %s", name);
-    status = repository_run(repository, line, &help, err);
+    how.limit_ms = LIMIT_MS;
     text_init(&text, value, REPOSITORY_OPTION_SIZE);
-    for (size_t i = 0; i < ARRAY_SIZE(labels) && status == STATUS_OK && text.length == 0; i++) {
-        const char *found = strstr(help, labels[i]);
-
-        if (found != NULL) {
-            found += strlen(labels[i]);
-            text_add_bytes(&text, found, text_line_length(found));
-        }
+    backups_call_option(&call, &repository->backup, "backup", name);
+    if (capture(repository, &call, how, &help, err) != STATUS_OK) {
+        return err->status;
+    }
+    found = backups_find_own_value(help);
+    if (found == NULL) {
+        found = backups_find_default_value(help);
+    }
+    if (found != NULL) {
+        text_add_bytes(&text, found, text_line_length(found));
     }
     free(help);
-    return text_overflowed(&text)
-               ? ERR(err, INVALID, "%s in pgbackrest.conf is too long; give at most %d bytes", name,
-                     REPOSITORY_OPTION_SIZE - 1)
-               : status;
+    if (text_overflowed(&text)) {
+        return ERR(
+            err, INVALID, "%s in pgbackrest.conf is too long; give at most %d bytes", name,
+            REPOSITORY_OPTION_SIZE - 1);
+    }
+    return STATUS_OK;
 }
 
 enum status repository_read_option(
     const struct repository *repository, const char *name, char value[REPOSITORY_OPTION_SIZE],
     struct err *err)
 {
-    return read_option(repository, "", name, value, err);
+    return read_option(repository, (struct run){.variable = NULL}, name, value, err);
 }
 
 /* pgBackRest shows a passphrase only if there is a cipher. */
 bool repository_ignores_passphrase(const struct repository *repository)
 {
-    static const char with_cipher[] = "export PGBACKREST_REPO1_CIPHER_TYPE=aes-256-cbc; ";
+    const struct run with_cipher = {
+        .variable = "PGBACKREST_REPO1_CIPHER_TYPE", .value = "aes-256-cbc"};
     char value[REPOSITORY_OPTION_SIZE];
     struct err err; /* The daemon reports a pgBackRest that does not work. */
 
     return read_option(repository, with_cipher, "repo-cipher-pass", value, &err) == STATUS_OK &&
            value[0] != '\0' &&
-           read_option(repository, "", "repo-cipher-pass", value, &err) == STATUS_OK &&
+           repository_read_option(repository, "repo-cipher-pass", value, &err) == STATUS_OK &&
            value[0] == '\0';
 }
 
@@ -219,16 +274,16 @@ enum status repository_check_options(const struct repository *repository, struct
     char host[REPOSITORY_OPTION_SIZE];
     uint32_t minor = 0;
 
-    if (read_version(repository, &minor, err) != STATUS_OK ||
+    if (repository_read_version(repository, &minor, err) != STATUS_OK ||
         repository_read_option(repository, "repo-host", host, err) != STATUS_OK) {
         return err->status;
     }
-    if (host[0] != '\0' && minor < LEAST_FOR_HOST) {
+    if (host[0] != '\0' && minor != 0 && minor < BACKUPS_VERSION_FOR_HOST) {
         return ERR(
             err, REFUSED,
             "pgbackrest.conf has repo1-host, and pgBackRest 2.%u can then make backups only on %s; "
             "install version 2.%d or later there and on each node, or use a shared directory or S3",
-            (unsigned)minor, host, LEAST_FOR_HOST);
+            (unsigned)minor, host, BACKUPS_VERSION_FOR_HOST);
     }
     if (repository_ignores_passphrase(repository)) {
         (void)printf("Warning: backups are not encrypted, because pgbackrest.conf has "
@@ -238,36 +293,43 @@ enum status repository_check_options(const struct repository *repository, struct
     return STATUS_OK;
 }
 
-enum status repository_check_directory(const struct repository *repository, struct err *err)
+/* `condition` is one of test(1). REFUSED if it is false. */
+static enum status test_directory(
+    const struct repository *repository, const char *condition, struct err *err)
 {
-    char line[BACKUP_COMMAND_SIZE];
-    struct text text;
+    struct backups_call call;
 
-    if (repository->backup.directory == NULL) {
-        return STATUS_OK;
-    }
-    text_init(&text, line, sizeof line);
-    text_add(&text, "d=");
-    backup_add_quoted(&text, repository->backup.directory);
-    text_add(
-        &text, "; if test ! -d \"$d\"; then"
-               " echo \"the user postgres finds no directory \\\"$d\\\" for the backups;"
-               " mount there a volume that all nodes share\";"
-               " elif test ! -w \"$d\"; then"
-               " echo \"the user postgres may not write to \\\"$d\\\"; mount the shared volume"
-               " there, and then run: sudo chown postgres: $d\";"
-               " else exit 0; fi >&2; exit 1");
-    return repository_run(repository, line, NULL, err);
+    backups_call_init(&call, "test");
+    backups_call_add(&call, "%s", condition);
+    backups_call_add(&call, "%s", repository->backup.directory);
+    return repository_run(repository, &call, NULL, err);
 }
 
-bool repository_run_shown(
-    const struct repository *repository, const char *line, const char *password)
+enum status repository_check_directory(const struct repository *repository, struct err *err)
 {
-    struct err err;
-    const int status = run_shell(repository, line, (struct run){.password = password}, &err);
+    const char *dir = repository->backup.directory;
+    enum status status;
 
-    if (status < 0) {
-        (void)fprintf(stderr, "Error: %s\n", err.text);
+    if (dir == NULL) {
+        return STATUS_OK;
     }
-    return status == 0;
+    status = test_directory(repository, "-d", err);
+    if (status == STATUS_REFUSED) {
+        return ERR(
+            err, REFUSED,
+            "the user postgres finds no directory \"%s\" for the backups; mount there a volume "
+            "that all nodes share",
+            dir);
+    }
+    if (status == STATUS_OK) {
+        status = test_directory(repository, "-w", err);
+    }
+    if (status == STATUS_REFUSED) {
+        return ERR(
+            err, REFUSED,
+            "the user postgres may not write to \"%s\"; mount the shared volume there, and then "
+            "run: sudo chown postgres: %s",
+            dir, dir);
+    }
+    return status;
 }

@@ -7,6 +7,7 @@
 #ifndef PGBATON_CLI_KIT_REPOSITORY_REPOSITORY_SYS_H
 #define PGBATON_CLI_KIT_REPOSITORY_REPOSITORY_SYS_H
 
+#include "backup/pgbackrest/call.h"
 #include "backup/pgbackrest/info_yaml.h"
 #include "base/status.h"
 #include "conf/conf.h"
@@ -43,19 +44,39 @@ bool repository_ignores_passphrase(const struct repository *repository);
 MUST_CHECK enum status repository_check_options(
     const struct repository *repository, struct err *err);
 
-/* Runs a line for the shell. `output` may be NULL. Otherwise the caller frees it after a success.
- */
-MUST_CHECK enum status repository_run(
-    const struct repository *repository, const char *line, char **output, struct err *err);
+/* 45 for version 2.45; see backups_read_version(). */
+MUST_CHECK enum status repository_read_version(
+    const struct repository *repository, uint32_t *version, struct err *err);
 
-/* The same for a line that may name each file of the repository. `limit_ms` may be 0. */
-MUST_CHECK enum status repository_capture(
-    const struct repository *repository, const char *line, uint64_t limit_ms, char **output,
+/* What a backup or an expiry must know of pgBackRest and its options. */
+struct backups_program repository_read_program(const struct repository *repository);
+
+/* Runs a short call. `output` may be NULL. Otherwise it gets the answer without pgBackRest's
+ * warnings, and the caller frees that after a success. */
+MUST_CHECK enum status repository_run(
+    const struct repository *repository, const struct backups_call *call, char **output,
     struct err *err);
 
-/* Runs a line for the shell, without a time limit and with the output of this process. `password`
- * is PostgreSQL's, or NULL. True if it has succeeded. */
+/* The same for a call that may be silent for RUN_SHORT_MS. */
+MUST_CHECK enum status repository_run_slow(
+    const struct repository *repository, const struct backups_call *call, char **output,
+    struct err *err);
+
+struct repository_reader {
+    void (*take)(void *owner, const char *bytes, size_t count);
+    void *owner;
+    uint64_t standstill_ms; /* The call fails if it does nothing for this long; 0: never. */
+};
+
+/* Runs a call that may name each file of the repository, and hands its output on while it comes. */
+MUST_CHECK enum status repository_stream(
+    const struct repository *repository, const struct backups_call *call,
+    const struct repository_reader *reader, struct err *err);
+
+/* Runs a call without a time limit, and with the output of this process. `host` and `password` are
+ * PostgreSQL's, or NULL. True if it has succeeded. */
 MUST_CHECK bool repository_run_shown(
-    const struct repository *repository, const char *line, const char *password);
+    const struct repository *repository, const struct backups_call *call, const char *host,
+    const char *password);
 
 #endif

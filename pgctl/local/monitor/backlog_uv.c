@@ -15,12 +15,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/shell.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "conf/backup.h"
 #include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/pgbackrest/shell.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/clock_sys.h"
@@ -18,7 +19,6 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "base/words.h"
-#include "conf/backup.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"

@@ -1,0 +1,136 @@
+/*
+ * backup/pgbackrest/call.h - the arguments of each call of pgBackRest. Pure.
+ *
+ * All that pgBackRest must know about a node stands in its arguments. So nobody writes its
+ * configuration file, which is the user's and has the credentials. No shell reads these arguments.
+ */
+#ifndef PGBATON_BACKUP_PGBACKREST_CALL_H
+#define PGBATON_BACKUP_PGBACKREST_CALL_H
+
+#include "backup/pgbackrest/program.h"
+#include "backup/retention.h"
+
+#define BACKUP_PROGRAM "pgbackrest"
+
+/* With these options pgBackRest logs only warnings and errors, whatever its file says. */
+#define BACKUP_QUIET " --log-level-console=off --log-level-stderr=warn"
+
+/* Older versions have no more than this, and newer ones are rarely given more. */
+#define BACKUPS_REPOSITORIES 4
+
+#define BACKUPS_CALL_WORDS_MAX 48
+#define BACKUPS_CALL_SIZE      8192
+
+/* A program and its arguments. It has no pointers, so it may be copied. */
+struct backups_call {
+    uint32_t count;
+    uint32_t used;
+    bool overflow;                 /* A word did not fit, so the call must not run. */
+    char words[BACKUPS_CALL_SIZE]; /* Each ends with a NUL. */
+};
+
+/* --- The parts of a call --- */
+
+/* Begins a call of any program. Blanks separate `words`, here and in backups_call_add_each(), so
+ * they must not come from a user. */
+void backups_call_init(struct backups_call *call, const char *words);
+void backups_call_add_each(struct backups_call *call, const char *words);
+
+/* Adds one word, which may have any characters. */
+PRINTF(2, 3) void backups_call_add(struct backups_call *call, const char *format, ...);
+
+/* Begins a call of pgBackRest for this stanza and repository. */
+void backups_call_begin(struct backups_call *call, const struct conf_backup *conf);
+
+/* Fills `argv` with pointers into `call`, and a NULL behind them. */
+void backups_call_list(
+    const struct backups_call *call, const char *argv[BACKUPS_CALL_WORDS_MAX + 1]);
+
+/* --- Calls that read --- */
+
+/* `info`. With a `label` it tells the details of that backup, and with NULL it lists all. */
+void backups_call_info(
+    struct backups_call *call, const struct conf_backup *conf, const char *label);
+
+/* Succeeds if pgBackRest's file has a repository with this number, and does not touch that one. */
+void backups_call_has_repository(
+    struct backups_call *call, const struct conf_backup *conf, uint32_t number);
+
+/* Prints the names in a folder of the repository, one in each line. */
+void backups_call_names(
+    struct backups_call *call, const struct conf_backup *conf, const char *folder);
+
+/* Lists one folder of the archive. "" is its top, and NULL is the whole archive. */
+void backups_call_listing(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups *backups,
+    const char *folder);
+
+void backups_call_history(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups *backups,
+    uint32_t timeline);
+
+/* Fetches a file of the archive to `path`. pgBackRest finds the database by `data_dir`. */
+void backups_call_get_wal(
+    struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
+    const char *name, const char *path);
+
+void backups_call_verify(struct backups_call *call, const struct conf_backup *conf);
+
+/* Restores a backup into `data_dir`. It empties `spool_dir`, so that must not be the primary's. */
+struct backups_fetch {
+    const char *label;
+    const char *data_dir;
+    const char *spool_dir;
+    uint64_t processors; /* Of this machine; 0: the user's process-max holds. */
+};
+
+void backups_call_restore(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups_fetch *fetch);
+
+/* --- Calls that write --- */
+
+/* How pgBackRest finds PostgreSQL. It has no option for TCP, so PGHOST names the way. */
+struct backups_server {
+    const char *data_dir;
+    unsigned port;
+    const char *user;
+    const char *database;
+};
+
+/* `command` is stanza-create or stanza-upgrade. */
+void backups_call_stanza(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups_server *server,
+    const char *command);
+
+/* A condition of SQL for `archiver_fails` below. */
+#define BACKUPS_ARCHIVER_FAILS                                                              \
+    "(SELECT coalesce(last_failed_time OPERATOR(pg_catalog.>) coalesce(last_archived_time," \
+    " '-infinity'), false) FROM pg_catalog.pg_stat_archiver)"
+
+struct backups_order {
+    const struct backups_program *program;
+    struct backups_server server;
+    uint64_t processors;
+    bool is_full;
+    bool expires;        /* pgBackRest itself lets backups expire afterwards. */
+    bool archiver_fails; /* Then a long wait for the backup's WAL would only hide the failure. */
+
+    /* The annotations. Each of the last three may be 0. */
+    uint32_t cluster;
+    const char *node;
+    const struct backups *notes; /* The new backup hands the notes of these on. */
+    const char *reason;
+    uint64_t tablespace_wall_ms;
+};
+
+void backups_call_backup(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups_order *order);
+
+/* Stores both notes with a backup. There must be one. */
+void backups_call_annotate(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups *backups);
+
+void backups_call_expire(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups_expiry *expiry);
+
+#endif

@@ -1,0 +1,57 @@
+#include "backup/pgbackrest/shell.h"
+
+#include <string.h>
+
+#include "backup/pgbackrest/call.h"
+
+#define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-."
+
+void backup_add_quoted(struct text *out, const char *value)
+{
+    const bool is_plain = value[strspn(value, PLAIN "/")] == '\0';
+
+    text_add(out, is_plain ? "" : "'");
+    for (const char *at = value; *at != '\0'; at++) {
+        if (*at == '\'') {
+            text_add(out, "'\\''");
+        } else {
+            text_add_bytes(out, at, 1);
+        }
+    }
+    text_add(out, is_plain ? "" : "'");
+}
+
+static void add_option(struct text *out, const char *name, const char *value)
+{
+    text_addf(out, " --%s=", name);
+    backup_add_quoted(out, value);
+}
+
+static void add_program(struct text *out, const struct conf_backup *backup, const char *data_dir)
+{
+    text_add(out, BACKUP_PROGRAM);
+    add_option(out, "stanza", backup->stanza);
+    if (backup->directory != NULL) {
+        add_option(out, "repo1-path", backup->directory);
+    }
+    if (data_dir != NULL) {
+        add_option(out, "pg1-path", data_dir);
+    }
+}
+
+void backup_print_wal_command(
+    const struct conf_backup *backup, const char *data_dir, const char *words,
+    char command[BACKUP_COMMAND_SIZE])
+{
+    char line[BACKUP_COMMAND_SIZE];
+    struct text text;
+
+    text_init(&text, line, sizeof line);
+    add_program(&text, backup, data_dir);
+    text_init(&text, command, BACKUP_COMMAND_SIZE);
+    for (const char *at = line; *at != '\0'; at++) {
+        text_add(&text, *at == '%' ? "%" : "");
+        text_add_bytes(&text, at, 1);
+    }
+    text_addf(&text, " %s", words);
+}

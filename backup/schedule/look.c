@@ -1,0 +1,202 @@
+/*
+ * A look asks whether the repository is there, and which backups it has. Only programs touch it, so
+ * one that hangs holds up nothing else in the daemon.
+ */
+#include "backup/schedule/state.h"
+#include "base/time.h"
+#include "conf/backup.h"
+
+#define LOOK_MS       600000  /* An object store bills each request. */
+#define LISTING_BYTES 1400000 /* So much, or about 10,000 segments, puts a look off once more. */
+#define TEST_IS_FALSE 1
+
+enum backups_owner schedule_owner(
+    const struct schedule *schedule, const struct schedule_facts *facts)
+{
+    return backups_owner(&schedule->look.found, facts->conf, facts->system_id);
+}
+
+uint64_t schedule_next_look_ms(const struct schedule *schedule, const struct schedule_facts *facts)
+{
+    const struct schedule_look *look = &schedule->look;
+    const uint64_t factor = 1 + schedule->survey.listing.bytes / LISTING_BYTES;
+    uint64_t pause_ms = LOOK_MS;
+
+    if (!look->is_current) {
+        return 0;
+    }
+    if (look->poor_count > 0) {
+        pause_ms = schedule_back_off(look->poor_count, LOOK_MS);
+    }
+    return look->ended_ms + schedule_in_step(facts, factor * pause_ms);
+}
+
+/* --- The calls --- */
+
+/* pgBackRest would make a directory that is missing. */
+static void find_directory(const struct schedule_turn *turn)
+{
+    backups_call_init(&turn->update->call, "test -d");
+    backups_call_add(&turn->update->call, "%s", turn->facts->conf->directory);
+    schedule_begin(turn, SCHEDULE_FIND_DIRECTORY);
+}
+
+/* pgBackRest finds out only on the primary that it may not write. Each folder of the stanza must be
+ * writable, or not exist yet. */
+static void find_rights(const struct schedule_turn *turn)
+{
+    static const char *const folders[] = {"archive", "backup"};
+    const struct conf_backup *conf = turn->facts->conf;
+    struct backups_call *call = &turn->update->call;
+
+    backups_call_init(call, "test -w");
+    backups_call_add(call, "%s", conf->directory);
+    for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
+        backups_call_add_each(call, "-a ( -w");
+        backups_call_add(call, "%s/%s/%s", conf->directory, folders[i], conf->stanza);
+        backups_call_add_each(call, "-o ! -e");
+        backups_call_add(call, "%s/%s/%s", conf->directory, folders[i], conf->stanza);
+        backups_call_add(call, ")");
+    }
+    schedule_begin(turn, SCHEDULE_FIND_RIGHTS);
+}
+
+static void find_mark(const struct schedule_turn *turn)
+{
+    const struct conf_backup *conf = turn->facts->conf;
+
+    backups_call_init(&turn->update->call, "test -d");
+    backups_call_add(&turn->update->call, "%s/" BACKUP_MARKS "/%s", conf->directory, conf->stanza);
+    schedule_begin(turn, SCHEDULE_FIND_MARK);
+}
+
+static void ask_info(const struct schedule_turn *turn)
+{
+    backups_call_info(&turn->update->call, turn->facts->conf, NULL);
+    schedule_begin(turn, SCHEDULE_INFO);
+}
+
+void schedule_begin_look(const struct schedule_turn *turn)
+{
+    turn->schedule->look.is_current = true;
+    turn->schedule->look.begun_ms = turn->facts->now_ms;
+    if (turn->facts->conf->directory != NULL) {
+        find_directory(turn);
+    } else {
+        ask_info(turn);
+    }
+}
+
+/* --- The results --- */
+
+static enum finding_code find_trouble(enum schedule_task task, const struct schedule_result *result)
+{
+    if (result->has_timed_out) {
+        return FINDING_BACKUP_REPOSITORY_HANGS;
+    }
+    if (task == SCHEDULE_INFO && result->exit_code == BACKUPS_EXIT_NOT_STARTED) {
+        return FINDING_BACKUP_PROGRAM_MISSING;
+    }
+    if (task == SCHEDULE_INFO || result->exit_code != TEST_IS_FALSE) {
+        return FINDING_BACKUP_REPOSITORY_FAILS;
+    }
+    if (task == SCHEDULE_FIND_DIRECTORY) {
+        return FINDING_BACKUP_DIRECTORY_MISSING;
+    }
+    return task == SCHEDULE_FIND_RIGHTS ? FINDING_BACKUP_READ_ONLY : FINDING_BACKUP_NOT_MOUNTED;
+}
+
+static void fail(
+    const struct schedule_turn *turn, enum schedule_task task, const struct schedule_result *result)
+{
+    struct schedule_look *look = &turn->schedule->look;
+
+    look->trouble = find_trouble(task, result);
+    if (look->trouble == FINDING_BACKUP_REPOSITORY_FAILS &&
+        !text_equal(result->failure, look->failure)) {
+        schedule_say(
+            turn, SCHEDULE_LOG_WARNING, "pgBackRest's info has failed: %s", result->failure);
+    }
+    text_copy_short(look->failure, sizeof look->failure, result->failure);
+    look->poor_count++;
+    look->ended_ms = turn->facts->now_ms;
+}
+
+void schedule_end_look(const struct schedule_turn *turn)
+{
+    const struct schedule_facts *facts = turn->facts;
+    struct schedule_look *look = &turn->schedule->look;
+    const bool is_poor = look->found.is_locked || schedule_is_unsure(turn->schedule) ||
+                         schedule_owner(turn->schedule, facts) != BACKUPS_OURS ||
+                         backups_newest(&look->found) == NULL;
+
+    look->seen_wall_ms = facts->now_wall_ms - time_since(facts->now_ms, look->begun_ms);
+    look->failure[0] = '\0';
+    look->poor_count = is_poor ? look->poor_count + 1 : 0;
+    look->ended_ms = facts->now_ms;
+}
+
+/* A note from before the first backup is about another stanza. */
+static void keep_note(
+    struct schedule *schedule, const struct backups_note *own, struct backups_note *stored)
+{
+    const struct backups_item *oldest = backups_oldest(&schedule->look.found);
+
+    if (oldest != NULL && own->wall_ms > stored->wall_ms && own->wall_ms >= oldest->stop_wall_ms) {
+        *stored = *own;
+        schedule->look.has_new_notes = schedule->chores.failed != SCHEDULE_ANNOTATE;
+    }
+}
+
+static void take_backups(const struct schedule_turn *turn, const struct backups *found)
+{
+    struct schedule *schedule = turn->schedule;
+    struct schedule_look *look = &schedule->look;
+    const struct backups_note verified = look->found.verified;
+    const struct backups_note damage = look->found.damage;
+
+    schedule_note_expiry(turn, found);
+    look->found = *found;
+    look->found.segment_bytes = turn->facts->segment_bytes;
+    look->is_of_primary = schedule->node.primary_ms != 0;
+    look->has_new_notes = false;
+    keep_note(schedule, &verified, &look->found.verified);
+    keep_note(schedule, &look->verified, &look->found.verified);
+    keep_note(schedule, &damage, &look->found.damage);
+    backups_mark_broken(&look->found);
+}
+
+static void take_info(const struct schedule_turn *turn, const struct schedule_result *result)
+{
+    struct schedule *schedule = turn->schedule;
+    struct schedule_look *look = &schedule->look;
+
+    if (!backups_find_warning(
+            result->output, result->errors, look->warning, sizeof look->warning)) {
+        look->warning[0] = '\0';
+    }
+    take_backups(turn, result->backups);
+    if (schedule_owner(schedule, turn->facts) != BACKUPS_OURS) {
+        schedule->survey = (struct schedule_survey){.has_failed = false};
+    } else if (look->is_of_primary && turn->facts->answer != NULL && !look->found.is_locked) {
+        schedule_begin_survey(turn);
+        return;
+    }
+    schedule_end_look(turn);
+}
+
+void schedule_continue_look(
+    const struct schedule_turn *turn, enum schedule_task task, const struct schedule_result *result)
+{
+    if (result->failure[0] != '\0') {
+        fail(turn, task, result);
+    } else if (task == SCHEDULE_INFO) {
+        take_info(turn, result);
+    } else if (task == SCHEDULE_FIND_DIRECTORY) {
+        find_rights(turn);
+    } else if (task == SCHEDULE_FIND_RIGHTS && turn->facts->conf->require_mark) {
+        find_mark(turn);
+    } else {
+        ask_info(turn);
+    }
+}
