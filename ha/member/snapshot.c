@@ -12,6 +12,8 @@
 
 /* A stream can end inside a record, but only where a page ends. No page is smaller than this. */
 #define PAGE_BYTES_MIN 1024
+/* After a switch of the segment, two different WALs end at the same multiple of this. */
+#define SEGMENT_BYTES_MIN (UINT64_C(1) << 20)
 
 static uint32_t own_timeline(const struct ha *ha)
 {
@@ -157,13 +159,31 @@ bool snapshot_take_result(struct ha *ha, const struct pg_action_done *done)
     return true;
 }
 
+/*
+ * This node had reported its server as gone before the next grant, and its WAL ends at the very
+ * byte where that grant begins. That is enough for reads, which would otherwise wait for a
+ * successor that may never answer. The files are still compared before they follow.
+ */
+static bool ends_at_handover(const struct ha *ha, const struct cluster_grant *writer)
+{
+    const struct cluster_grant *next = cluster_grant_of(&ha->cluster, writer->epoch + 1);
+
+    return next != NULL && next->fenced && next->parent == writer->epoch &&
+           !cluster_has_same_files(next, writer) && next->start.lsn % SEGMENT_BYTES_MIN != 0 &&
+           next->start.lsn == upstream_own_end(ha).lsn;
+}
+
 bool snapshot_forbids_reads(const struct ha *ha)
 {
+    const struct cluster_grant *writer = find_writer(ha);
     struct pg_action action;
 
-    if (find_writer(ha) == NULL) {
+    if (writer == NULL) {
         return false;
     }
-    return ha->facts.high_water.lsn == PG_OUT_OF_REACH_LSN || datadir_has(ha, FLAW_TORN) ||
-           (ha->cluster.last.node != ha->self && plan_comparison(ha, &action));
+    if (ha->facts.high_water.lsn == PG_OUT_OF_REACH_LSN || datadir_has(ha, FLAW_TORN)) {
+        return true;
+    }
+    return ha->cluster.last.node != ha->self && plan_comparison(ha, &action) &&
+           !ends_at_handover(ha, writer);
 }

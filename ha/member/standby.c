@@ -25,6 +25,9 @@
 
 #define STALLED_COPY_MS 10000 /* A copy of the other site that has not moved for this long. */
 
+#define LESS_WAL \
+    "it has less WAL than it had, as after a return to a snapshot or a fault of its disk"
+
 void standby_start(struct ha *ha, const char *why)
 {
     ASSERT(ha->facts.run == PG_RUN_STOPPED && ha->facts.data == PG_DATA_VALID);
@@ -168,6 +171,12 @@ bool standby_has_nothing_of_its_own(const struct ha *ha)
                      REJOIN_FOLLOW;
 }
 
+/* Torn files of which only this is known: they end too early. No comparison has found other WAL. */
+static bool has_only_less_wal(const struct ha *ha)
+{
+    return datadir_has(ha, FLAW_TORN) && ha->facts.high_water.lsn != PG_OUT_OF_REACH_LSN;
+}
+
 /* What only this node has would be lost, and nobody has allowed that. */
 static void explain_diverged(struct ha *ha)
 {
@@ -176,16 +185,20 @@ static void explain_diverged(struct ha *ha)
     const char *help = ha_is_mine(ha)
                            ? "set remove_data_directory_on_diverged_timelines to copy it anew"
                            : "`pgbatonctl reinit` would rebuild the node";
+    const char *what = "its WAL diverged";
     char why[PG_TEXT_SIZE];
 
-    if (reason == NULL && rejoin_is_of_other_era(&ha->cluster, &ha->facts.record)) {
+    if (has_only_less_wal(ha)) {
+        what = LESS_WAL;
+        reason = "its tables may have changes from the lost WAL";
+    } else if (reason == NULL && rejoin_is_of_other_era(&ha->cluster, &ha->facts.record)) {
         reason = "it may have commits that a `failover` or `recover` without a quorum gave up";
     } else if (reason == NULL) {
         reason = has_rewind_failed(ha)       ? ha->done.why_no_rewind
                  : ha->dynamic.use_pg_rewind ? "pg_rewind could not tell where it diverged"
                                              : "use_pg_rewind is off";
     }
-    text_print(why, sizeof why, "its WAL diverged; %s: %s", help, reason);
+    text_print(why, sizeof why, "%s; %s: %s", what, help, reason);
     if (!text_equal(ha->why_failed, why)) {
         text_copy_cut(ha->why_failed, sizeof ha->why_failed, why);
         ha_note(ha, HA_NOTE_ACTION_FAILED, ha->cluster.epoch, ha->self, "%s", why);
@@ -252,7 +265,7 @@ static void carry_out(struct ha *ha, enum rejoin_plan plan, const struct pg_upst
         return;
     case REJOIN_STEP_CLONE:
         note_diverged(ha, "clone");
-        rebuild(ha, PG_ACTION_CLONE, primary, why);
+        rebuild(ha, PG_ACTION_CLONE, primary, has_only_less_wal(ha) ? LESS_WAL : why);
         return;
     case REJOIN_STEP_RECLONE:
         supply_begin_clone(ha);

@@ -1,6 +1,8 @@
 /*
  * Rule 45: when a former primary may go on. The cluster is that of tests/lib/ha_lab.h.
  */
+#include <string.h>
+
 #include "ha/ha_impl.h"
 #include "tests/lib/ha_lab.h"
 
@@ -48,6 +50,8 @@ static void test_a_writer_that_ends_before_its_successor_waits_for_reinit(void *
     old->pg.comparison = PG_RESULT_REFUSED;
     replace(old, 200);
     assert_int_equal(old->pg.facts.run, PG_RUN_STOPPED);
+    assert_non_null(strstr(old->ha->why_failed, "it has less WAL than it had"));
+    assert_null(strstr(old->ha->why_failed, "diverged"));
     lab_local(lab, old->id, HA_LOCAL_REINIT, 1);
     lab_until(lab, lab_all_is_well, 20000);
 }
@@ -114,6 +118,7 @@ static void test_without_another_candidate_only_an_operator_promotes_it(void **s
     (void)state;
     old->pg.comparison = PG_RESULT_DIVERGED;
     replace(old, 0);
+    assert_non_null(strstr(old->ha->why_failed, "its WAL diverged"));
     successor = lab_primary(lab);
     lab_node(lab, 1 + 2 + 3 - old->id - successor)->pg.facts.watchdog_failed = true;
     grants = lab_count(lab, COMMAND_GRANT);
@@ -132,6 +137,40 @@ static void test_without_another_candidate_only_an_operator_promotes_it(void **s
     assert_int_equal(lab_primary(lab), old->id);
 }
 
+/* It comes back with `more_bytes` of WAL, when its successor is lost and no node can take over. */
+static bool offers_reads_without_successor(bool hands_over, uint64_t more_bytes)
+{
+    struct lab_node *old = begin(PAGE_LSN + 400);
+    uint64_t successor;
+
+    if (hands_over) {
+        (void)lab_stop(lab, (const char[]){(char)('0' + old->id), '\0'});
+    }
+    lab_power_off(lab, old->id);
+    lab_until(lab, lab_all_is_well, 20000);
+    successor = lab_primary(lab);
+    lab_node(lab, successor)->pg.lsn += PAGE_LSN;
+    lab_node(lab, 1 + 2 + 3 - old->id - successor)->pg.facts.watchdog_failed = true;
+    lab_run(lab, 5000);
+    lab_power_off(lab, successor);
+    old->pg.lsn += more_bytes;
+    old->pg.facts.wal_end.lsn = old->pg.lsn;
+    old->pg.comparison = PG_RESULT_FAILED;
+    lab_power_on(lab, old->id);
+    lab_run(lab, 20000);
+    assert_false(lab_somebody_serves(lab));
+    assert_int_equal(old->pg.facts.run, PG_RUN_UP);
+    return offers_reads(old);
+}
+
+static void test_only_wal_that_ends_at_the_handover_is_read_without_a_comparison(void **state)
+{
+    (void)state;
+    assert_false(offers_reads_without_successor(false, 0));
+    assert_false(offers_reads_without_successor(true, 200));
+    assert_true(offers_reads_without_successor(true, 0));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +180,7 @@ int main(void)
         cmocka_unit_test(test_a_writer_with_more_but_other_wal_does_not_go_on),
         cmocka_unit_test(test_a_replica_that_does_not_answer_keeps_no_primary_down),
         cmocka_unit_test(test_without_another_candidate_only_an_operator_promotes_it),
+        cmocka_unit_test(test_only_wal_that_ends_at_the_handover_is_read_without_a_comparison),
     };
 
     return cmocka_run_group_tests_name("ha/snapshot", tests, NULL, NULL);

@@ -1571,7 +1571,7 @@ static void test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_r
 
 static bool first_waits_for_a_person(const struct lab *any)
 {
-    return strstr(any->nodes[0].ha->why_failed, "it has lost WAL") != NULL;
+    return strstr(any->nodes[0].ha->why_failed, "lost WAL") != NULL;
 }
 
 /* What is left of its WAL is on the line of the next primary, or goes past it. */

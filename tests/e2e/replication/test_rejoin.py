@@ -330,7 +330,7 @@ def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
         lab.wait_for_another_primary(old)
         lab.net.heal()
         lab.signal_daemon(old, signal.SIGCONT)
-        log, verdict = lab.node(old).log, 'has lost WAL|WAL is damaged|"rewind" done'
+        log, verdict = lab.node(old).log, 'has lost WAL|the lost WAL|WAL is damaged|"rewind" done'
         lab.wait_for(lambda: re.search(verdict, log.read_text()), "a verdict")
         assert '"rewind" done' not in log.read_text()
 

@@ -158,6 +158,25 @@ def test_a_successor_keeps_the_commits_that_the_returned_primary_lacks(case):
         assert "since a snapshot" not in lab.ctl("list", on=node.name).stdout
 
 
+@pytest.mark.long
+def test_a_primary_that_has_handed_over_serves_reads_while_its_successor_is_lost():
+    with Lab() as lab:
+        *names, witness = lab.nodes
+        lab.node(witness).make_witness()
+        lab.start()
+        lab.wait_for(lambda: any(lab.status(name, "/quorum") == 200 for name in names), "a standby")
+        old = lab.wait_for_primary()
+        lab.stop_daemon(old)
+        successor = lab.wait_for_another_primary(old)
+        lab.sql(successor, "CREATE TABLE alone ()")
+        lab.kill_node(successor)
+        for _ in range(2):  # The second start finds the files of a standby.
+            lab.start(old)
+            lab.wait_for(lambda: lab.status(old, "/read-only") == 200, "reads")
+            assert lab.sql(old, "SELECT pg_is_in_recovery()") == [(True,)]
+            lab.kill_node(old)
+
+
 def expect_kept_files(lab, node):
     def is_named():
         assert lab.status(node.name, "/replica") != 200
