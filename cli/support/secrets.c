@@ -257,6 +257,17 @@ static const char *find_string_below(const char *at)
     return *at == '\'' || *at == '$' ? at : NULL;
 }
 
+/* A log in JSON has a backslash before each double quote. */
+static bool begins_double_quote(const char *at)
+{
+    return at[strspn(at, "\\")] == '"';
+}
+
+static bool begins_sql_string(const char *at)
+{
+    return *at == '\'' || *at == '$' || text_starts_with(at, "E'") || text_starts_with(at, "e'");
+}
+
 /* Where the value of the name at `word` begins; NULL if it is only a word of a sentence. */
 static const char *find_value(const char *word, size_t length, bool begins_line)
 {
@@ -267,8 +278,11 @@ static const char *find_value(const char *word, size_t length, bool begins_line)
 
     copy_lower(name, word, length);
     at += strspn(at, " ");
-    if (text_equal(name, "command")) { /* "The failed archive command was: ..." */
-        return text_starts_with(at, "was: ") ? at + strlen("was: ") : NULL;
+    if (text_equal(name, "command")) {
+        if (text_starts_with(at, "was: ")) { /* The failed archive command was: ... */
+            return at + strlen("was: ");
+        }
+        return begins_double_quote(at) ? at : NULL; /* command "..." failed */
     }
     if (!names_secret(name) && !names_command(name)) {
         return NULL;
@@ -282,11 +296,9 @@ static const char *find_value(const char *word, size_t length, bool begins_line)
     }
     (void)skip_word(&at, "changed");
     if (skip_word(&at, "to")) {
-        return *at == '"' || *at == '\'' ? at : find_string_below(at);
+        return begins_double_quote(at) || begins_sql_string(at) ? at : find_string_below(at);
     }
-    return at != end && (*at == '\'' || *at == '$' || text_starts_with(at, "E'"))
-               ? at
-               : find_string_below(end);
+    return at != end && begins_sql_string(at) ? at : find_string_below(end);
 }
 
 /* "://name:password@host" */

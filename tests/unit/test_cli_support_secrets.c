@@ -134,6 +134,34 @@ static void test_a_password_in_the_next_line_of_a_statement_is_replaced(void **s
     assert_string_equal(scrub("no password\nnext\n'a'"), "no password\nnext\n'a'");
 }
 
+static void test_each_format_of_the_log_hides_the_same_values(void **state)
+{
+    static const char *const lines[] = {
+        /* stderr */
+        "LOG:  parameter \"ssl_passphrase_command\" changed to \"echo HIDE\"",
+        "STATEMENT:  ALTER SYSTEM SET ssl_passphrase_command TO E'echo HIDE'",
+        "STATEMENT:  ALTER SYSTEM SET ssl_passphrase_command TO $$echo HIDE$$",
+        "STATEMENT:  ALTER SYSTEM SET ssl_passphrase_command\n\tTO 'echo HIDE'",
+        "LOG:  command \"echo HIDE; false\" failed",
+        "ERROR:  invalid value for parameter \"primary_conninfo\": \"HIDE\"",
+        /* csvlog */
+        "00000,\"parameter \"\"ssl_passphrase_command\"\" changed to \"\"echo HIDE\"\"\",,",
+        "XX000,\"command \"\"echo HIDE; false\"\" failed\",,",
+        /* jsonlog */
+        "{\"message\":\"parameter \\\"ssl_passphrase_command\\\" changed to \\\"echo HIDE\\\"\"}",
+        "{\"message\":\"command \\\"echo HIDE; false\\\" failed\"}",
+        "{\"message\":\"invalid value for parameter \\\"primary_conninfo\\\": \\\"HIDE\\\"\"}",
+        "{\"statement\":\"ALTER SYSTEM SET\\nssl_passphrase_command\\nTO 'echo HIDE'\"}",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
+        if (strstr(scrub(lines[i]), "HIDE") != NULL) {
+            fail_msg("the secret stays in: %s", lines[i]);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -143,6 +171,7 @@ int main(void)
         cmocka_unit_test_setup(test_stars_do_not_show_that_a_common_word_is_the_password, set_up),
         cmocka_unit_test_setup(test_values_behind_telling_names_are_replaced_in_logs, set_up),
         cmocka_unit_test_setup(test_a_password_in_the_next_line_of_a_statement_is_replaced, set_up),
+        cmocka_unit_test_setup(test_each_format_of_the_log_hides_the_same_values, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
