@@ -1,5 +1,7 @@
+#include <stdio.h>
 #include <string.h>
 
+#include "base/name.h"
 #include "base/url.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
@@ -34,10 +36,38 @@ static void add_all(const struct node *cluster, const char *field, struct text *
     text_add(out, " ");
 }
 
+/* How each driver chooses among several hosts. */
+struct target {
+    const char *libpq;
+    const char *jdbc;
+};
+
+static const struct target to_primary = {"read-write", "primary"};
+static const struct target to_any = {"any", "any"};
+/* Reads go on at the primary if no replica answers. */
+static const struct target to_replica = {"prefer-standby", "preferSecondary"};
+
+static bool names_replica(const char *role)
+{
+    return role != NULL && (text_equal(role, "replica") || text_equal(role, "standby"));
+}
+
+static struct target choose_target(const char *role, const struct node *member)
+{
+    if (names_replica(role)) {
+        return to_replica;
+    }
+    if ((role != NULL && text_equal(role, "any")) || member_has_role(member, "standby-leader")) {
+        return to_any;
+    }
+    return to_primary;
+}
+
 struct wanted {
     const char *driver;
     const char *authority; /* The client's file; NULL: the client does not verify. */
     bool all;
+    struct target target; /* With `all`. */
 };
 
 static void add_keywords(
@@ -51,7 +81,7 @@ static void add_keywords(
             out,
             "target_session_attrs=%s connect_timeout=2 keepalives_idle=1 keepalives_interval=1 "
             "keepalives_count=2",
-            member_has_role(member, "standby-leader") ? "any" : "read-write");
+            wanted->target.libpq);
     } else {
         text_addf(
             out, "host=%s port=%s", member_field(member, "host"), member_field(member, "port"));
@@ -84,12 +114,24 @@ static void add_url(
     text_add(out, "/postgres");
     if (wanted->all) {
         text_addf(
-            out, "?targetServerType=%s&connectTimeout=2&tcpKeepAlive=true",
-            member_has_role(member, "standby-leader") ? "any" : "primary");
+            out, "?targetServerType=%s&connectTimeout=2&tcpKeepAlive=true", wanted->target.jdbc);
     }
     if (wanted->authority != NULL) {
         text_addf(out, "%csslmode=verify-full&sslrootcert=", wanted->all ? '&' : '?');
         url_add_escaped(out, wanted->authority);
+    }
+}
+
+/* The other drivers encrypt by themselves. Only the user knows where the client has its files. */
+static void warn_of_plain_text(const struct wanted *wanted, const struct node *member)
+{
+    if (text_equal(wanted->driver, "node") && wanted->authority == NULL &&
+        text_starts_with(member_field(member, "api_url"), "https:")) {
+        (void)fputs(
+            "Warning: node-postgres does not encrypt with this string, so a cluster that demands "
+            "TLS refuses it. Copy the output of `" CTL_NAME " tls authority` to the client, and "
+            "name that file with --sslrootcert.\n",
+            stderr);
     }
 }
 
@@ -127,9 +169,8 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
         return ctl_error("node-postgres takes only one host; leave out --all, and put the floating "
                          "address or HAProxy into the string");
     }
-    if (wanted.all && (role != NULL || name != NULL)) {
-        return ctl_error(
-            "--all names every member; leave out --%s", role != NULL ? "role" : "member");
+    if (wanted.all && name != NULL) {
+        return ctl_error("--all names every member; leave out --member");
     }
     if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -144,9 +185,11 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
     if (member == NULL) {
         return ctl_error("no member of the cluster has the role \"%s\"", role);
     }
-    if (member_field(member, "host")[0] == '\0') {
+    if (!wanted.all && member_field(member, "host")[0] == '\0') {
         return ctl_error("member \"%s\" runs no PostgreSQL", member_field(member, "name"));
     }
+    wanted.target = choose_target(role, member);
+    warn_of_plain_text(&wanted, member);
     (text_equal(wanted.driver, "libpq") ? add_keywords
                                         : add_url)(&wanted, cluster, member, &ctl->text);
     text_add(&ctl->text, "\n");

@@ -48,7 +48,7 @@ def test_a_driver_verifies_the_cluster(lab, driver, tmp_path):
     authority = shutil.copy(lab.authority_file, tmp_path / "it's a ca.crt")
     row = re.search(rf"(?im)^\| {driver}\S* \| `(.+)` \|$", manual.page("clients"))[1]
     strings = [manual.here(row).replace("/etc/ha/ca.crt", str(lab.authority_file))]
-    for more in [[]] if driver == "node" else [[], ["--all"]]:
+    for more in [[]] if driver == "node" else [[], ["--all", "--role", "replica"], ["--all"]]:
         strings.append(lab.ctl("dsn", "--driver", driver, "--sslrootcert", str(authority),
                                *more).stdout.strip())
     assert [ask(string) for string in strings] == ["encrypted"] * len(strings)

@@ -515,7 +515,25 @@ def test_dsn_of_all_has_each_member_with_postgresql_and_its_port(cluster):
     leader.update(role="standby_leader")
     assert " target_session_attrs=any " in well(cluster.ctl("dsn", "--all"))
     refused(cluster.ctl("dsn", "--all", "-m", "n2"))
-    refused(cluster.ctl("dsn", "--all", "-r", "replica"))
+
+
+@pytest.mark.parametrize(("role", "libpq", "jdbc"), [
+    ("replica", "prefer-standby", "preferSecondary"), ("any", "any", "any"),
+    ("primary", "read-write", "primary")])
+def test_dsn_of_all_lets_the_driver_find_a_role(cluster, role, libpq, jdbc):
+    words = "dsn", "--all", "--role", role
+    assert f"5432,5432,5432 target_session_attrs={libpq} " in well(cluster.ctl(*words))
+    assert f"?targetServerType={jdbc}&" in well(cluster.ctl(*words, "--driver", "jdbc"))
+
+
+def test_dsn_says_what_node_postgres_lacks_for_tls(cluster):
+    plain = well(cluster.ctl("dsn", "--driver", "node"))
+    leader = cluster.view["members"][0]
+    leader["api_url"] = leader["api_url"].replace("http:", "https:")
+    result = cluster.ctl("dsn", "--driver", "node")
+    assert (result.returncode, result.stdout) == (0, plain)
+    assert "--sslrootcert" in result.stderr
+    well(cluster.ctl("dsn", "--driver", "node", "--sslrootcert", "/ca.crt"))
 
 
 def test_version_asks_each_member(cluster):
