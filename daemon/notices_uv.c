@@ -77,6 +77,14 @@ static void tell(struct teller *teller, const struct notice *notice, const struc
     free(json);
 }
 
+/* It hears nobody any more, and would report an outage of a cluster that is well. */
+static bool was_removed(const struct daemon *daemon)
+{
+    const struct raft *raft = engine_raft(daemon->engine);
+
+    return raft_is_left_out(raft) && !raft_is_retired(raft);
+}
+
 static void look(struct teller *teller, uint64_t now_ms)
 {
     const struct daemon *daemon = teller->daemon;
@@ -99,7 +107,8 @@ static void look(struct teller *teller, uint64_t now_ms)
             .risk_delay_ms =
                 notices_find_risk(view) ? (uint64_t)daemon->conf.conf.on_event_risk_delay_ms : 0,
         });
-    if (notice.kind != NOTICE_NONE && teller->run == NULL && !daemon->was_told_to_stop) {
+    if (notice.kind != NOTICE_NONE && teller->run == NULL && !daemon->was_told_to_stop &&
+        !was_removed(daemon)) {
         tell(teller, &notice, view);
     }
     free(view);

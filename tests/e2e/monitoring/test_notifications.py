@@ -155,3 +155,17 @@ def test_a_command_that_hangs_holds_nothing_up_and_a_witness_tells_the_rest():
         set_command(lab, WEBHOOK)
         lab.wait_for(lambda: inbox.find(kind="verdict", level="wrong", node="n3"), "the verdict")
         lab.wait_for(lambda: inbox.find(kind="change", node="n3"), "the switchover")
+
+
+@pytest.mark.long
+def test_a_removed_node_that_boots_reports_no_outage():
+    with BareLab() as lab, listening(lab) as inbox:
+        lab.start()
+        lab.wait_until_healthy()
+        primary, name = lab.wait_for_primary(), lab.replicas()[0]
+        lab.ctl("member", "remove", name, "--force", on=primary)
+        lab.stop_daemon(name)
+        set_command(lab, WEBHOOK)
+        lab.start(name)
+        lab.wait_for(lambda: lab.status(name, "/cluster") == 503, "that it knows of its removal")
+        lab.wait_while(lambda: not inbox.find(node=name), 20, "its silence")
