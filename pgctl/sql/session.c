@@ -78,8 +78,10 @@ static const struct option own[] = {
  /* A small query stays small. */
     {"jit",                             "off",      NEED_NOTHING                 },
     {"max_parallel_workers_per_gather", "0",        NEED_NOTHING                 },
-    {"work_mem",                        "4MB",      NEED_NOTHING                 },
     {"temp_file_limit",                 "-1",       NEED_SUPERUSER               },
+ /* pg_stat_get_activity() keeps the statements of all sessions, in a file if they exceed this.
+  */
+    {"work_mem",                        "256MB",    NEED_NOTHING                 },
 };
 
 static bool is_met(enum need need, const struct session *session)

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_conf_sys.h"
+#include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/datadir/files_log_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
@@ -36,6 +37,8 @@ struct failed_start {
 LOCAL_STATE(failed_start);
 
 struct read_traces_args {
+    uint64_t segment_bytes;
+    const char *full; /* The place that has no room; NULL: all have some. */
     char why[PG_TEXT_SIZE];
 };
 
@@ -43,6 +46,7 @@ static enum status work_read_traces(struct job *job, struct err *err)
 {
     struct read_traces_args *args = job_args(job, sizeof *args);
 
+    args->full = files_find_full(&job->files, args->segment_bytes);
     files_explain_start(&job->files, args->why, sizeof args->why);
     return files_read_copy(&job->files, &job->text, err);
 }
@@ -58,6 +62,7 @@ static bool ended_by_itself(const struct local *local)
 
 struct auto_args {
     char why[PG_TEXT_SIZE];
+    bool is_disk_full; /* That explains the failure, so no setting is blamed. */
     enum auto_step auto_step;
     bool took_back; /* See files_take_back_auto() and files_take_libraries(). */
 };
@@ -80,7 +85,8 @@ static void after_auto(struct local *local, struct job *job)
             "the last start, and postgresql.auto.conf.refused keeps that: %s",
             why);
     }
-    if (!local->went_back && ended_by_itself(local) && check_go_back(local, &job->text)) {
+    if (!args->is_disk_full && !local->went_back && ended_by_itself(local) &&
+        check_go_back(local, &job->text)) {
         local->went_back = true;
         (void)problem_set(local, FINDING_SETTINGS_TAKEN_BACK, why);
         act_log(
@@ -154,7 +160,15 @@ static void after_traces(struct local *local, struct job *job)
     text_copy_cut(args->why, sizeof args->why, find_reason(local, done->why));
     next->text = job->text;
     job->text = NULL;
-    args->auto_step = choose_auto_step(local, args->why);
+    args->is_disk_full = done->full != NULL;
+    if (args->is_disk_full && text_equal(args->why, LOCAL_SEE_LOG)) {
+        text_print(args->why, sizeof args->why, "the disk of %s is full", done->full);
+    }
+    if (args->is_disk_full && !local->failed_start->auto_is_old) {
+        args->auto_step = AUTO_STAYS;
+    } else {
+        args->auto_step = choose_auto_step(local, args->why);
+    }
     job_submit_action(next);
 }
 
@@ -166,7 +180,9 @@ static void after_listen(struct local *local)
         local_fail(local, "%s", local->why_not); /* Other settings would not help. */
         return;
     }
-    job = job_new(local, work_read_traces, after_traces);
+    job = JOB_NEW(
+        local, work_read_traces, after_traces,
+        (struct read_traces_args){.segment_bytes = local->control.segment_bytes});
     job->may_fail = true;
     job_submit_action(job);
 }

@@ -43,7 +43,8 @@ LOCAL_STATE(clients);
  */
 static const char uses_query[] =
     "SET LOCAL lock_timeout = '100ms';"
-    " WITH client AS MATERIALIZED (SELECT * FROM pg_catalog.pg_stat_get_activity(NULL)"
+    " WITH client AS MATERIALIZED (SELECT usesysid, datid"
+    " FROM pg_catalog.pg_stat_get_activity(NULL)"
     " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'),"
     " role AS (SELECT usesysid, pg_catalog.count(*) AS used FROM client GROUP BY 1)"
     " SELECT 0, (SELECT pg_catalog.pg_get_userbyid(usesysid)::pg_catalog.text FROM role"

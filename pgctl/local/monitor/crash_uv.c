@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_copy_log_sys.h"
+#include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/datadir/files_log_sys.h"
 #include "pgctl/format/ended.h"
 #include "pgctl/local/core/job_uv.h"
@@ -46,6 +47,8 @@ struct crash_args {
     uint64_t epoch; /* See act_log_crash(). */
     uint64_t kills;
     struct ended_process process;
+    uint64_t segment_bytes;
+    const char *full;          /* The place that has no room; NULL: all have some. */
     char log[FILES_PATH_SIZE]; /* "": PostgreSQL has no file of its own. */
     struct files_copy_log copy;
 };
@@ -95,6 +98,7 @@ static enum status work_explain(struct job *job, struct err *err)
     char *end = malloc(LOG_BYTES);
 
     ASSERT(end != NULL);
+    args->full = files_find_full(&job->files, args->segment_bytes);
     files_read_log_end(&job->files, args->log, end, LOG_BYTES);
     if (args->log[0] == '\0') {
         files_drain_log(&args->copy, end, LOG_BYTES);
@@ -134,6 +138,12 @@ static void after_explain(struct local *local, struct job *job)
     note_count(crash, args->kills);
     has_risen = crash->rose_ms != 0 && time_since(clock_boot_ms(), crash->rose_ms) < RECENT_MS;
     text_init(&text, sentence, sizeof sentence);
+    /* A process that cannot write WAL aborts itself. The log may have had no room to say so. */
+    if (args->full != NULL && (process.signal == SIGABRT || (process.signal == 0 && !has_risen))) {
+        text_addf(&text, "PostgreSQL crashed, and the disk of %s was full", args->full);
+        act_log_crash(ACT_CRASH, args->epoch, sentence);
+        return;
+    }
     add_process(process, &text);
     text_add(&text, "; the kernel's count of OOM kills ");
     text_add(&text, has_risen ? "rose at that time" : knew_kills ? "did not rise" : "is not known");
@@ -153,6 +163,7 @@ void crash_explain(struct local *local, int signal)
     struct crash_args args = {
         .epoch = local->facts.writable_start ? local->facts.start_epoch : 0,
         .process.signal = signal,
+        .segment_bytes = local->control.segment_bytes,
     };
     uint64_t *times = local->facts.clients.crash_ms;
 
