@@ -19,11 +19,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "pgctl/datadir/files_conf_sys.h"
@@ -42,6 +44,8 @@
 
 /* A copy begins with little WAL, however much the old files have. */
 #define NEW_WAL_BYTES (UINT64_C(48) << 20)
+/* A copy goes on while the first old files are removed. This lasts for a second on a fast disk. */
+#define RESERVE_BYTES_MAX (UINT64_C(1) << 30)
 
 enum folder_kind {
     FOLDER_DATA,
@@ -631,6 +635,37 @@ bool files_old_is_inside(const struct files *files)
 
     free(old);
     return is_inside;
+}
+
+/* The reserve is smaller on a small volume, and on one that had little room from the start. */
+static bool is_nearly_full(const char *dir, uint64_t most_free_bytes)
+{
+    const uint64_t reserve_bytes = u64_min(most_free_bytes / 4, RESERVE_BYTES_MAX);
+    struct statvfs volume;
+
+    return statvfs(dir, &volume) == 0 &&
+           files_lacks_room(
+               dir, u64_min(reserve_bytes, (uint64_t)volume.f_blocks * volume.f_frsize / 10));
+}
+
+enum status files_old_is_in_the_way(
+    const struct files *files, uint64_t *most_free_bytes, bool *is_in_the_way, struct err *err)
+{
+    struct old *old = new_old(files);
+    enum status status = STATUS_OK;
+    struct shelf shelf;
+
+    *is_in_the_way = false;
+    *most_free_bytes = u64_max(*most_free_bytes, files_free_bytes(files->data_dir));
+    if (is_in_state(old, KEPT)) {
+        status = read_list(old, err);
+        for (uint32_t i = 0; i < old->count && status == STATUS_OK && !*is_in_the_way; i++) {
+            *is_in_the_way =
+                find_shelf(old, i, &shelf) && is_nearly_full(shelf.dir, *most_free_bytes);
+        }
+    }
+    free(old);
+    return status;
 }
 
 /* --- A copy for a method that makes use of the old files. --- */

@@ -36,6 +36,11 @@ MUST_CHECK enum status files_set_old_partial(
 /* True if some of the old files are kept inside of their folder. */
 bool files_old_is_inside(const struct files *files);
 
+/* Tells whether old files are kept on a volume that is nearly full. The caller keeps
+ * `most_free_bytes` from one call to the next, and begins each clone with 0. */
+MUST_CHECK enum status files_old_is_in_the_way(
+    const struct files *files, uint64_t *most_free_bytes, bool *is_in_the_way, struct err *err);
+
 /* Fills the empty folders with a copy of the old files. Another thread may set `is_cancelled`. */
 MUST_CHECK enum status files_lend_old(
     const struct files *files, const atomic_bool *is_cancelled, struct err *err);

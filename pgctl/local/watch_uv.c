@@ -25,6 +25,7 @@
 #include "pgctl/guard_proto.h"
 #include "pgctl/local/action/drain_uv.h"
 #include "pgctl/local/action/failed_uv.h"
+#include "pgctl/local/action/make_room_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
@@ -552,6 +553,7 @@ void watch_on_tick(uv_timer_t *timer)
     judge_watchdog(local);
     watch_mark_left_behind(local);
     room_watch(local);
+    make_room_tick(local);
     if (local->status.server_pid != 0) {
         if (!local->facts.freeze.is_frozen) { /* It would answer nothing; see freeze_uv.h. */
             tend_server(local);

@@ -1,5 +1,6 @@
 """`reinit` deletes the old data only when it has new ones, or when there is no room for both."""
 
+import contextlib
 import os
 import shutil
 import signal
@@ -9,6 +10,22 @@ import pytest
 from lab import Lab, dsn
 
 COUNT = "SELECT count(*) FROM cold"
+MB = 1 << 20
+
+
+@contextlib.contextmanager
+def clone_that_stands(lab, primary, node):
+    """Begins a `reinit`, whose source sends no more files until the block ends."""
+    node.change_settings({"postgresql": {"basebackup": {"max-rate": "5M"}}})
+    lab.ctl("reload", node.name, "--force")
+    lab.ctl("reinit", node.name, "--force")
+    senders = "SELECT pid FROM pg_stat_progress_basebackup WHERE backup_streamed > 0"
+    ((sender,),) = lab.wait_for(lambda: lab.sql(primary, senders), "the clone")
+    os.kill(sender, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(sender, signal.SIGCONT)
 
 
 def test_replicas_survive_reinit_from_a_damaged_primary_and_one_takes_over(lab):
@@ -47,19 +64,11 @@ def test_a_clone_is_made_again_if_a_database_was_copied_meanwhile(lab):
     is_default = lab.sql(primary.name, "SHOW server_version_num")[0][0] < "15"
     lab.sql(primary.name, "CREATE DATABASE model")
     lab.sql(model, "CREATE TABLE cold (n int)")
-    node.change_settings({"postgresql": {"basebackup": {"max-rate": "5M"}}})
-    lab.ctl("reload", node.name, "--force")
-    lab.ctl("reinit", node.name, "--force")
-    senders = "SELECT pid FROM pg_stat_progress_basebackup WHERE backup_streamed > 0"
-    ((sender,),) = lab.wait_for(lambda: lab.sql(primary.name, senders), "the clone")
-    os.kill(sender, signal.SIGSTOP)
-    try:
+    with clone_that_stands(lab, primary.name, node):
         lab.sql(primary.name, "CREATE DATABASE twin TEMPLATE model"
                 + ("" if is_default else " STRATEGY file_copy"))
         lab.sql(model, "INSERT INTO cold VALUES (1)")
         lab.sql(model, "CHECKPOINT")
-    finally:
-        os.kill(sender, signal.SIGCONT)
     lab.wait_until_healthy()
     assert lab.sql(f"{dsn(node.address)} dbname=twin", COUNT) == [(0,)]
     assert "trying again: a database was created" in node.log.read_text()
@@ -76,6 +85,25 @@ def test_reinit_succeeds_without_room_for_both_copies():
         (node.data / "base/ballast").write_bytes(bytes(shutil.disk_usage(node.home).free * 2 // 3))
         lab.ctl("reinit", node.name, "--force", "--wait")
         assert "the old files go before the clone" in node.log.read_text()
+
+
+@pytest.mark.long
+def test_the_old_files_go_before_the_disk_is_full_and_the_clone_goes_on():
+    with Lab(names=("n1", "n2"), volumes={"postgres": 400}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        primary, node = lab.wait_for_primary(), lab.node(*lab.replicas())
+        with clone_that_stands(lab, primary, node):
+            assert list(node.home.glob("*pgbaton-old"))
+            # This stands for the WAL that a busy primary sends during the clone.
+            (node.home / "ballast").write_bytes(bytes(shutil.disk_usage(node.home).free - 35 * MB))
+            lab.wait_for(lambda: not list(node.home.glob("*pgbaton-old")), "the end of the old files")
+        lab.wait_for(lambda: (node.data / "PG_VERSION").exists(), "the copy")
+        (node.home / "ballast").unlink()
+        lab.wait_until_healthy()
+        log = node.log.read_text()
+        assert "the old files go now" in log
+        assert "go after all" not in log and "clone failed" not in log
 
 
 @pytest.mark.long
