@@ -86,6 +86,9 @@ struct pg_record {
     bool has_own_signal; /* Its standby.signal had the daemon's text when it began to follow. */
     uint64_t doubt;      /* An enum pg_doubt. */
     uint64_t doubt_id;   /* The second in which it arose, by which accept_findings names it. */
+    /* The doubt is only about this database, and about newer ones, which may be copies of it; 0: it
+     * is about all. */
+    uint64_t doubt_oid;
     /* With this marker the files had other WAL than the primary before their fork; 0: never. Only
      * `reinit` replaces them while they have that marker. */
     uint64_t kept_epoch;
@@ -339,6 +342,7 @@ struct pg_facts {
     uint64_t postmaster_start_wall_ms;
     /* When somebody last started an old copy of this primary on the same timeline; 0: never. */
     uint64_t old_copy_wall_ms;
+    char doubted_database[64]; /* The oldest one from record.doubt_oid on; "": it is not known. */
     bool pending_restart;
     char pending_restart_reason[PG_PENDING_SIZE]; /* The text of a JSON object; "" if there is none.
                                                    */

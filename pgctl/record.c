@@ -42,6 +42,9 @@ void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE])
         text_addf(&out, "doubt: %" PRIu64 "\n", record->doubt);
         text_addf(&out, "doubt_id: %" PRIu64 "\n", record->doubt_id);
     }
+    if (record->doubt == PG_DOUBT_FILE_COPY && record->doubt_oid != 0) {
+        text_addf(&out, "doubt_oid: %" PRIu64 "\n", record->doubt_oid);
+    }
     if (record->kept_epoch != 0) {
         text_addf(&out, "kept_epoch: %" PRIu64 "\n", record->kept_epoch);
     }
@@ -92,6 +95,10 @@ static bool parse_fields(const char *text, struct pg_record *record)
         !lines_number(text, "doubt_id", 10, UINT64_MAX, &record->doubt_id)) {
         record->doubt = record->doubt_id = 0;
     }
+    if (record->doubt != PG_DOUBT_FILE_COPY ||
+        !lines_number(text, "doubt_oid", 10, UINT32_MAX, &record->doubt_oid)) {
+        record->doubt_oid = 0;
+    }
     if (!lines_number(text, "kept_epoch", 10, UINT64_MAX, &record->kept_epoch)) {
         record->kept_epoch = 0;
     }
@@ -115,6 +122,15 @@ enum status record_parse(const char *text, struct pg_record *record, struct err 
         return ERR(err, INVALID, "the data directory's record is not understood");
     }
     return STATUS_OK;
+}
+
+void record_add_doubt(struct pg_record *record, uint64_t doubt, uint64_t id, uint64_t oid)
+{
+    if (record->doubt == PG_DOUBT_NONE || oid < record->doubt_oid) {
+        record->doubt_oid = oid;
+    }
+    record->doubt = doubt;
+    record->doubt_id = id;
 }
 
 uint64_t record_epoch_at(const struct pg_record *record, struct pg_position position)

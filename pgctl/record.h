@@ -18,6 +18,9 @@ void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE]);
 /* The status is CORRUPT if the checksum is wrong, and INVALID if the text is not a record. */
 MUST_CHECK enum status record_parse(const char *text, struct pg_record *record, struct err *err);
 
+/* The record keeps one doubt. It gets the new reason, and is about the databases of both. */
+void record_add_doubt(struct pg_record *record, uint64_t doubt, uint64_t id, uint64_t oid);
+
 /*
  * The newest epoch whose first commit is in this WAL, if the WAL reaches `position`. It is
  * `follow_epoch` if `position` is past the first commit of that epoch on its timeline. Otherwise it

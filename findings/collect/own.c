@@ -33,6 +33,19 @@ static void take_reported(
     findings_merge_left_out(found, reported);
 }
 
+static void add_doubt(const struct pg_facts *facts, struct findings *found)
+{
+    char why[PG_TEXT_SIZE];
+    struct text text;
+
+    text_init(&text, why, sizeof why);
+    text_add(&text, pg_doubt_reason(facts->record.doubt));
+    if (facts->record.doubt_oid != 0 && facts->doubted_database[0] != '\0') {
+        text_addf(&text, " (check the database \"%s\" and any newer one)", facts->doubted_database);
+    }
+    findings_add(found, FINDING_ROWS_IN_DOUBT, finding_number(facts->record.doubt_id), why);
+}
+
 static void collect_data(const struct ha *ha, struct findings *found)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -54,9 +67,7 @@ static void collect_data(const struct ha *ha, struct findings *found)
         findings_add(found, FINDING_WAL_FORKED);
     }
     if (facts->data == PG_DATA_VALID && facts->record.doubt != PG_DOUBT_NONE) {
-        findings_add(
-            found, FINDING_ROWS_IN_DOUBT, finding_number(facts->record.doubt_id),
-            pg_doubt_reason(facts->record.doubt));
+        add_doubt(facts, found);
     }
     if (facts->old_copy_wall_ms != 0 &&
         time_since(ha->wall_ms, facts->old_copy_wall_ms) < OLD_COPY_MS) {

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 
 #include "base/file_sys.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_rewound_sys.h"
@@ -115,18 +116,36 @@ enum status files_search_wal(
     return status;
 }
 
+/* Without a from_lsn the search begins where replay does. */
+static enum status refuse_file_copies(
+    const struct files *files, struct wal_search *search, struct err *err)
+{
+    enum status status =
+        search->from_lsn == 0 ? files_read_backup_start(files, &search->from_lsn, err) : STATUS_OK;
+
+    status = status == STATUS_OK ? files_search_wal(files, search, 0, err) : status;
+    if (status == STATUS_OK && wal_search_has_file_copy(search)) {
+        return ERR(err, REFUSED, "a database was created or moved meanwhile, by a copy of files");
+    }
+    return status;
+}
+
 enum status files_check_file_copies(
     const struct files *files, struct wal_shape shape, uint64_t from_lsn, struct err *err)
 {
     struct wal_search search = {.shape = shape, .from_lsn = from_lsn};
-    enum status status =
-        from_lsn == 0 ? files_read_backup_start(files, &search.from_lsn, err) : STATUS_OK;
 
-    status = status == STATUS_OK ? files_search_wal(files, &search, 0, err) : status;
-    if (status == STATUS_OK && wal_search_has_file_copy(&search)) {
-        return ERR(err, REFUSED, "a database was created or moved meanwhile, by a copy of files");
-    }
-    return status;
+    return refuse_file_copies(files, &search, err);
+}
+
+/* A database that is gone when the clone is consistent cannot have wrong rows. */
+static enum status refuse_lasting_copies(
+    const struct files *files, struct wal_shape shape, struct err *err)
+{
+    struct wal_search search = {.shape = shape};
+    const enum status status = refuse_file_copies(files, &search, err);
+
+    return status == STATUS_REFUSED && wal_search_drops_each_copy(&search) ? STATUS_OK : status;
 }
 
 /* Nobody has read the control file of a new copy yet, but each segment begins with its sizes. */
@@ -168,7 +187,7 @@ enum status files_check_new_copy(const struct files *files, struct err *err)
         (shape.page_bytes <= WAL_HEADER_BYTES_MAX || shape.segment_bytes < shape.page_bytes)) {
         return ERR(err, INVALID, "\"%s\" has no WAL", dir);
     }
-    return status == STATUS_OK ? files_check_file_copies(&copy, shape, 0, err) : status;
+    return status == STATUS_OK ? refuse_lasting_copies(&copy, shape, err) : status;
 }
 
 struct walk {
@@ -215,5 +234,53 @@ enum status files_empty_unlogged(const struct files *files, uint32_t major, stru
         status = files_each(dir, remove_if_unlogged, &walk, err);
     }
     files_act_end(files);
+    return status;
+}
+
+struct census {
+    struct walk walk; /* Its depth is that of the databases. */
+    uint64_t *newest_oid;
+};
+
+static enum status note_database(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    struct census census = *(const struct census *)context;
+    const bool is_number = name[strspn(name, "0123456789")] == '\0';
+
+    if (census.walk.depth > 0 && (is_number || text_starts_with(name, census.walk.version))) {
+        census.walk.depth--;
+        return files_each(path, note_database, &census, err);
+    }
+    if (is_number) {
+        *census.newest_oid = u64_max(*census.newest_oid, strtoull(name, NULL, 10));
+    }
+    return STATUS_OK;
+}
+
+enum status files_find_newest_database(
+    const struct files *files, uint32_t major, uint64_t *oid, struct err *err)
+{
+    struct census census = {.newest_oid = oid};
+    char dir[FILES_PATH_SIZE];
+    enum status status = files_path(dir, files->data_dir, "base", err);
+
+    *oid = 0;
+    (void)snprintf(census.walk.version, sizeof census.walk.version, "PG_%u_", major);
+    files_act_begin(files);
+    if (status == STATUS_OK) {
+        status = files_each(dir, note_database, &census, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_path(dir, files->data_dir, "pg_tblspc", err);
+    }
+    if (status == STATUS_OK) {
+        census.walk.depth = 2;
+        status = files_each(dir, note_database, &census, err);
+    }
+    files_act_end(files);
+    if (status == STATUS_OK && *oid == 0) {
+        return ERR(err, NOT_FOUND, "\"%s\" has no database", files->data_dir);
+    }
     return status;
 }

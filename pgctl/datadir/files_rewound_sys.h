@@ -23,12 +23,18 @@ MUST_CHECK enum status files_check_file_copies(
     const struct files *files, struct wal_shape shape, uint64_t from_lsn, struct err *err);
 
 /* The same for what pg_basebackup has just made, before files_settle(). It has copied each file at
- * another moment, so replay would copy a template with its later changes. */
+ * another moment, so replay would copy a template with its later changes. A database that this WAL
+ * also drops does not count. */
 MUST_CHECK enum status files_check_new_copy(const struct files *files, struct err *err);
 
 /* Removes the rows of all unlogged tables, as a start as a standby does. No server may run. `major`
  * is the version of the data. */
 MUST_CHECK enum status files_empty_unlogged(
     const struct files *files, uint32_t major, struct err *err);
+
+/* The highest OID of a database that has a directory. Unlike the catalogue, the directories also
+ * show a database whose creation has not committed yet. */
+MUST_CHECK enum status files_find_newest_database(
+    const struct files *files, uint32_t major, uint64_t *oid, struct err *err);
 
 #endif

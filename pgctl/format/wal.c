@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "pgctl/position.h"
 
@@ -26,6 +27,15 @@
 #define KIND_BACKUP_END    0x50 /* XLOG_BACKUP_END */
 #define BACKUP_END_BYTES   34
 #define MANAGER_XLOG       0 /* RM_XLOG_ID */
+
+#define KIND_DROP_UP_TO_14 0x10 /* XLOG_DBASE_DROP */
+#define KIND_DROP          0x20
+#define PAGE_MAGIC_OF_15   0xD110 /* XLOG_PAGE_MAGIC, which grows with the versions. */
+#define DATA_ID_OFFSET     24
+#define DATA_ID_SHORT      255 /* XLR_BLOCK_ID_DATA_SHORT */
+#define DATABASE_OFFSET    26  /* db_id, in a record that copies or drops. */
+#define COPY_SPACE_OFFSET  30  /* tablespace_id */
+#define DROP_SPACES_OFFSET 34  /* tablespace_ids, up to the end of the record. */
 
 #define CHECKPOINT_REDO_OFFSET 26  /* Behind the header of the record and that of its data. */
 #define CHECKPOINT_HEAD_BYTES  40  /* Up to the end of that field, aligned. */
@@ -268,6 +278,84 @@ static void look_at_kind(struct wal_search *search, const uint8_t *page, uint64_
     }
 }
 
+/* 0 if the record has another layout. */
+static uint32_t oid_at(const struct wal_head *head, uint32_t offset)
+{
+    uint32_t oid = 0;
+
+    if (offset + sizeof oid <= head->size && head->bytes[DATA_ID_OFFSET] == DATA_ID_SHORT) {
+        memcpy(&oid, &head->bytes[offset], sizeof oid);
+    }
+    return oid;
+}
+
+static void note_copy(struct wal_search *search)
+{
+    const struct wal_copy copy = {
+        .database = oid_at(&search->head, DATABASE_OFFSET),
+        .tablespace = oid_at(&search->head, COPY_SPACE_OFFSET)};
+
+    if (search->copy_count == 0 || copy.database < search->oldest_oid) {
+        search->oldest_oid = copy.database;
+    }
+    search->copy_count++;
+    if (copy.database != 0 && search->open_count < WAL_COPIES_MAX) {
+        search->open[search->open_count++] = copy;
+    }
+}
+
+/* A move drops a directory too: that in the old tablespace. */
+static bool drops(const struct wal_head *head, struct wal_copy copy)
+{
+    for (uint32_t offset = DROP_SPACES_OFFSET; offset < head->size; offset += sizeof(uint32_t)) {
+        if (oid_at(head, offset) == copy.tablespace) {
+            return oid_at(head, DATABASE_OFFSET) == copy.database;
+        }
+    }
+    return false;
+}
+
+static void note_drop(struct wal_search *search)
+{
+    for (uint32_t i = search->open_count; i > 0; i--) {
+        if (drops(&search->head, search->open[i - 1])) {
+            search->open[i - 1] = search->open[--search->open_count];
+            search->drop_count++;
+        }
+    }
+}
+
+/* Takes what this page has of the head, and looks at it when it is whole. */
+static void fill_head(struct wal_search *search, const uint8_t *page, uint64_t page_lsn)
+{
+    struct wal_head *head = &search->head;
+    const uint64_t at = head->next_lsn - page_lsn;
+    uint16_t magic;
+    uint32_t count;
+    uint8_t kind;
+
+    if (head->filled == head->size || head->next_lsn < page_lsn || at >= search->shape.page_bytes) {
+        return;
+    }
+    count = (uint32_t)u64_min(head->size - head->filled, search->shape.page_bytes - at);
+    memcpy(&head->bytes[head->filled], &page[at], count);
+    head->filled += count;
+    if (head->filled < head->size) {
+        head->next_lsn = wal_record_begin(page_lsn + search->shape.page_bytes, search->shape);
+        return;
+    }
+    if (head->bytes[RECORD_KIND_OFFSET + 1] != MANAGER_DATABASE) {
+        return;
+    }
+    memcpy(&magic, page, sizeof magic);
+    kind = head->bytes[RECORD_KIND_OFFSET] & KIND_MASK;
+    if (kind == KIND_FILE_COPY) {
+        note_copy(search);
+    } else if (kind == (magic < PAGE_MAGIC_OF_15 ? KIND_DROP_UP_TO_14 : KIND_DROP)) {
+        note_drop(search);
+    }
+}
+
 /* That record has only the position at which its backup began. */
 static bool ends_backup(const uint8_t *record, uint64_t start_lsn)
 {
@@ -289,6 +377,7 @@ bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t pa
         return false;
     }
     look_at_kind(search, page, page_lsn);
+    fill_head(search, page, page_lsn);
     while (bytes < shape.page_bytes &&
            (lsn = wal_record_end(lsn, bytes, shape)) < page_lsn + shape.page_bytes) {
         memcpy(&bytes, &page[lsn - page_lsn], sizeof bytes);
@@ -304,6 +393,11 @@ bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t pa
             search->kind_lsn =
                 wal_record_begin(wal_record_end(lsn, RECORD_KIND_OFFSET, shape), shape);
             look_at_kind(search, page, page_lsn);
+        }
+        if (lsn >= search->from_lsn && (search->to_lsn == 0 || lsn < search->to_lsn)) {
+            search->head = (struct wal_head){
+                .size = (uint32_t)u64_min(bytes, WAL_HEAD_BYTES), .next_lsn = lsn};
+            fill_head(search, page, page_lsn);
         }
     }
     return true;

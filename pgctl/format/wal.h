@@ -84,16 +84,46 @@ MUST_CHECK bool wal_page_find_end(
     const uint8_t *page, uint64_t page_lsn, struct wal_shape shape, uint64_t limit_lsn,
     uint64_t *end_lsn);
 
+#define WAL_COPIES_MAX 32
+#define WAL_HEAD_BYTES 64
+
+/* The directory of a database in one tablespace. A database of 0 is one that is not known. */
+struct wal_copy {
+    uint32_t database;
+    uint32_t tablespace;
+};
+
+/* The first bytes of a record, which may lie on two pages. */
+struct wal_head {
+    uint8_t bytes[WAL_HEAD_BYTES];
+    uint32_t size;
+    uint32_t filled;
+    uint64_t next_lsn; /* Where the other bytes begin. */
+};
+
 /* A search for records that make replay copy the directory of a database. Set the first four
  * fields, and leave the others zero. */
 struct wal_search {
     struct wal_shape shape;
-    uint64_t from_lsn; /* Records that begin before it do not count. */
-    uint64_t to_lsn;   /* Nor do those that begin behind this; 0: no end is known. */
-    bool finds_end;    /* The end of a backup that began at from_lsn becomes to_lsn. */
-    uint64_t kind_lsn; /* Where the last record tells its kind; perhaps on the next page. */
-    uint64_t copy_lsn; /* A position in the first record that copies; 0: none was found. */
+    uint64_t from_lsn;   /* Records that begin before it do not count. */
+    uint64_t to_lsn;     /* Nor do those that begin behind this; 0: no end is known. */
+    bool finds_end;      /* The end of a backup that began at from_lsn becomes to_lsn. */
+    uint64_t kind_lsn;   /* Where the last record tells its kind; perhaps on the next page. */
+    uint64_t copy_lsn;   /* A position in the first record that copies; 0: none was found. */
+    uint32_t oldest_oid; /* The lowest OID of a copied database; 0: it is not known. */
+    uint32_t copy_count; /* Of all records that copy. */
+    uint32_t drop_count; /* Of those whose directory a later record removes. */
+    uint32_t open_count;
+    struct wal_copy open[WAL_COPIES_MAX]; /* The others, as far as there is room. */
+    struct wal_head head;
 };
+
+/* True if the WAL also removes each directory that it copies. This holds only for a search that got
+ * each page once, and none of a branch that was given up. */
+static inline bool wal_search_drops_each_copy(const struct wal_search *search)
+{
+    return search->copy_count != 0 && search->drop_count == search->copy_count;
+}
 
 static inline bool wal_search_has_file_copy(const struct wal_search *search)
 {

@@ -75,6 +75,7 @@ static const struct monitor table[] = {
     {.run = resent_wal_watch},
     {.run = segment_end_watch, .forget = segment_end_forget},
     {.run = doubt_watch, .waits = IN_HASTE | BUSY},
+    {.run = doubt_watch_databases, .waits = IN_HASTE | BUSY | LOCKED, .every_ms = DOUBT_EVERY_MS},
     {.run = watch_ask_settings},
     {.run = pause_watch, .forget = pause_forget},
     {.run = sessions_watch, .forget = sessions_forget, .waits = IN_HASTE | LOCKED},

@@ -255,6 +255,60 @@ static void test_a_shutdown_is_found_only_at_the_end_of_wal_wherever_a_page_cuts
     }
 }
 
+static void put_database_record(uint8_t *record, uint8_t info, const uint32_t *data, uint8_t bytes)
+{
+    const uint32_t size = 26U + bytes;
+
+    memcpy(record, &size, 4);
+    record[16] = info;
+    record[17] = 4;
+    record[24] = 255;
+    record[25] = bytes;
+    memcpy(&record[26], data, bytes);
+}
+
+/* Two pages. At `at` the database 16400 is copied into the tablespace 1663. A record of the kind
+ * `info` follows. */
+static bool finds_drop(uint32_t at, uint16_t magic, uint8_t info, struct wal_copy dropped)
+{
+    const uint64_t lsns[] = {0x1002000, 0x1004000};
+    const uint32_t filler = at - 24;
+    const uint32_t end = at + 48 > 8192 ? at + 42 : at + 48 + 38;
+    const uint32_t rest = end > 8192 && at + 48 != 8192 ? end - 8192 : 0;
+    struct wal_search search = {.shape = usual, .from_lsn = lsns[0]};
+    static uint8_t wal[2 * 8192];
+
+    memset(wal, 0, sizeof wal);
+    memcpy(&wal[24], &filler, 4);
+    put_database_record(&wal[at], 0x01, (const uint32_t[]){16400, 1663, 4, 1663}, 16);
+    put_database_record(
+        &wal[at + 48], info, (const uint32_t[]){dropped.database, 1, dropped.tablespace}, 12);
+    memmove(&wal[8192 + 24], &wal[8192], 128);
+    memcpy(&wal[8192 + 16], &rest, 4);
+    for (size_t i = 0; i < 2; i++) {
+        memcpy(&wal[i * 8192], &magic, 2);
+        memcpy(&wal[i * 8192 + 8], &lsns[i], 8);
+        assert_true(wal_search_page(&search, &wal[i * 8192], lsns[i]));
+    }
+    assert_int_equal(search.oldest_oid, 16400);
+    return wal_search_drops_each_copy(&search);
+}
+
+static void test_a_copy_ends_only_with_the_drop_of_its_own_directory(void **state)
+{
+    const uint16_t of_14 = 0xD10D;
+    const uint16_t of_15 = 0xD110;
+
+    (void)state;
+    for (uint32_t at = 8000; at < 8192; at += 8) {
+        assert_true(finds_drop(at, of_14, 0x11, (struct wal_copy){16400, 1663}));
+        assert_true(finds_drop(at, of_15, 0x21, (struct wal_copy){16400, 1663}));
+        assert_false(finds_drop(at, of_15, 0x11, (struct wal_copy){16400, 1663}));
+        assert_false(finds_drop(at, of_15, 0x21, (struct wal_copy){16401, 1663}));
+        assert_false(finds_drop(at, of_15, 0x21, (struct wal_copy){16400, 16390})); /* A move. */
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +322,7 @@ int main(void)
         cmocka_unit_test(test_a_record_that_the_last_segment_cuts_off_does_not_count),
         cmocka_unit_test(test_a_copy_of_a_database_is_found_wherever_its_record_begins),
         cmocka_unit_test(test_a_shutdown_is_found_only_at_the_end_of_wal_wherever_a_page_cuts_it),
+        cmocka_unit_test(test_a_copy_ends_only_with_the_drop_of_its_own_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

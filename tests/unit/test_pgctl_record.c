@@ -189,6 +189,24 @@ static void test_the_mark_outlives_an_epoch_but_not_a_timeline(void **state)
     assert_int_equal(mark.lsn, 4000);
 }
 
+static void test_a_second_doubt_never_narrows_the_first(void **state)
+{
+    struct pg_record record = full;
+    char text[RECORD_TEXT_SIZE];
+    struct err err;
+
+    (void)state;
+    record.doubt = PG_DOUBT_NONE;
+    record_add_doubt(&record, PG_DOUBT_FILE_COPY, 1, UINT32_MAX - 1);
+    record_add_doubt(&record, PG_DOUBT_FILE_COPY, UINT64_MAX, UINT32_MAX);
+    record_print(&record, text);
+    test_ok(record_parse(text, &record, &err), &err);
+    assert_int_equal(record.doubt_oid, UINT32_MAX - 1);
+    record_add_doubt(&record, PG_DOUBT_WAL_CHANGED, 2, 0);
+    record_add_doubt(&record, PG_DOUBT_FILE_COPY, 3, 16400);
+    assert_int_equal(record.doubt_oid, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -200,6 +218,7 @@ int main(void)
         cmocka_unit_test(test_a_followed_epoch_counts_once_its_first_commit_is_there),
         cmocka_unit_test(test_a_lower_epoch_replaces_a_higher_one_of_before),
         cmocka_unit_test(test_wal_that_goes_on_outside_is_of_that_epoch_on_each_timeline),
+        cmocka_unit_test(test_a_second_doubt_never_narrows_the_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -41,6 +41,7 @@
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/record_uv.h"
+#include "pgctl/record.h"
 #include "pgctl/version.h"
 
 #define CHECKPOINT_WAIT_MS 120000
@@ -658,8 +659,8 @@ static enum status work_finish(struct job *job, struct err *err)
         files_look_at(&job->files, &args->look);
         if (args->look.record.data_dir_id != 0 && !args->is_foreign) {
             if (record->doubt != PG_DOUBT_NONE) { /* A rewind keeps most pages. */
-                args->look.record.doubt = record->doubt;
-                args->look.record.doubt_id = record->doubt_id;
+                record_add_doubt(
+                    &args->look.record, record->doubt, record->doubt_id, record->doubt_oid);
             }
             *record = args->look.record;
         } else {

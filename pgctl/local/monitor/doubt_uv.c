@@ -1,16 +1,25 @@
 #include "pgctl/local/monitor/doubt_uv.h"
 
+#include <inttypes.h>
+
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_rewound_sys.h"
+#include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/record_uv.h"
 
 #define NOTE_MS (UINT64_C(24) * 3600 * 1000)
 
 struct doubts {
     enum pg_doubt raised; /* The record does not have this doubt yet. */
+    uint32_t oid;         /* As pg_record.doubt_oid, for `raised`. */
+    bool is_looking;      /* A job looks for the directories of the databases. */
     uint64_t data_dir_id; /* Of the files that `raised` is about. */
     uint64_t crash_epoch; /* The last epoch in which these files crashed as the primary. */
     uint64_t crash_ms;    /* When that crash was seen; 0: a snapshot is ruled out. */
@@ -21,6 +30,17 @@ void doubt_raise(struct local *local, enum pg_doubt doubt)
 {
     local->doubts->raised = doubt;
     local->doubts->data_dir_id = local->record.data_dir_id;
+    local->doubts->oid = 0;
+}
+
+void doubt_raise_for_database(struct local *local, uint32_t oid)
+{
+    struct doubts *doubts = local->doubts;
+    const bool has_other =
+        doubts->raised != PG_DOUBT_NONE && doubts->data_dir_id == local->record.data_dir_id;
+
+    doubt_raise(local, PG_DOUBT_FILE_COPY);
+    doubts->oid = has_other ? 0 : oid;
 }
 
 void doubt_note_look(struct local *local, const struct files_look *look)
@@ -69,7 +89,8 @@ void doubt_watch(struct local *local)
 
     if (is_due(local)) {
         log_warning("this node may have wrong rows, because %s", pg_doubt_reason(doubts->raised));
-        record_note_doubt(local, doubts->raised);
+        local->facts.doubted_database[0] = '\0';
+        record_note_doubt(local, doubts->raised, doubts->oid);
         doubts->raised = PG_DOUBT_NONE;
     }
     if (local->facts.writable && doubts->crash_epoch != 0) {
@@ -84,4 +105,74 @@ void doubt_watch(struct local *local)
     } else if (doubts->crash_ms != 0 && (pg_is_streaming(&local->facts) || local->facts.writable)) {
         (void)problem_set(local, FINDING_WAL_NOT_COMPARED);
     }
+}
+
+/* --- A doubt that is only about some databases. --- */
+
+struct newest_args {
+    uint32_t major;
+    uint64_t oid;
+};
+
+static enum status work_find_newest(struct job *job, struct err *err)
+{
+    struct newest_args *args = job_args(job, sizeof *args);
+
+    return files_find_newest_database(&job->files, args->major, &args->oid, err);
+}
+
+static void after_find_newest(struct local *local, struct job *job)
+{
+    const struct newest_args *args = job_args(job, sizeof *args);
+    const struct pg_record *record = &local->record;
+
+    local->doubts->is_looking = false;
+    if (job->status != STATUS_OK) {
+        log_debug("the doubt about a database stays: %s", job->err.text); /* It looks again. */
+        return;
+    }
+    if (!local->busy && !local->closing && record->data_dir_id == job->record.data_dir_id &&
+        record->doubt_id == job->record.doubt_id && args->oid < record->doubt_oid) {
+        log_info("each database that may have had wrong rows was dropped");
+        record_end_doubt(local);
+    }
+}
+
+static void on_name(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    struct pg_facts *facts = &local->facts;
+    struct job *job;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("the database in doubt is not known: %s", result->text); /* It is asked again. */
+        return;
+    }
+    text_copy_cut(
+        facts->doubted_database, sizeof facts->doubted_database,
+        result->row_count == 0 ? "" : sql_cell(result, 0, 0));
+    local_flush(local);
+    if (result->row_count == 0 && !local->doubts->is_looking) {
+        job = JOB_NEW(
+            local, work_find_newest, after_find_newest,
+            (struct newest_args){.major = local->data_version});
+        job->record = local->record;
+        local->doubts->is_looking = true;
+        job_submit_aside(job);
+    }
+}
+
+void doubt_watch_databases(struct local *local)
+{
+    char query[256];
+
+    if (local->record.doubt_oid == 0) {
+        return;
+    }
+    text_print(
+        query, sizeof query,
+        "SET LOCAL lock_timeout = '100ms'; SELECT datname FROM pg_catalog.pg_database"
+        " WHERE oid OPERATOR(pg_catalog.>=) '%" PRIu64 "' ORDER BY oid LIMIT 1",
+        local->record.doubt_oid);
+    (void)watch_ask(local, query, on_name);
 }

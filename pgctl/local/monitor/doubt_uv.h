@@ -12,7 +12,14 @@
 
 /* The record gets the doubt with a later doubt_watch(), unless the files are replaced before. */
 void doubt_raise(struct local *local, enum pg_doubt doubt);
+/* The same for the copy of a database; see pg_record.doubt_oid. */
+void doubt_raise_for_database(struct local *local, uint32_t oid);
 void doubt_watch(struct local *local);
+
+#define DOUBT_EVERY_MS 5000
+
+/* Finds the name of that database, and ends the doubt when all that it is about are dropped. */
+void doubt_watch_databases(struct local *local);
 
 /* Raises a doubt if somebody has replaced the standby.signal of a replica. */
 void doubt_note_look(struct local *local, const struct files_look *look);

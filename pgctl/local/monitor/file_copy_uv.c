@@ -17,6 +17,8 @@ struct file_copy {
     uint64_t since_wall_ms;   /* When the last pass began. The next one skips older segments. */
     bool is_last;             /* No more WAL counts. */
     uint64_t backup_wall_ms;  /* When the backup began; 0: this is a recovery. */
+    uint32_t major;           /* The version of the data. */
+    bool is_gone; /* Each copied database was dropped, and no newer one can be a copy of it. */
     bool is_running;
 };
 LOCAL_STATE(file_copy);
@@ -87,12 +89,12 @@ void file_copy_end_backup(struct local *local, bool has_succeeded)
     }
 }
 
-static void report(struct local *local, uint64_t backup_wall_ms)
+static void report(struct local *local, uint64_t backup_wall_ms, uint32_t oid)
 {
     char time[WHEN_SIZE];
 
     if (backup_wall_ms == 0) {
-        doubt_raise(local, PG_DOUBT_FILE_COPY);
+        doubt_raise_for_database(local, oid);
     } else {
         when_print(backup_wall_ms, ' ', time);
         (void)problem_set(local, FINDING_BACKUP_MET_FILE_COPY, time);
@@ -103,9 +105,16 @@ static enum status work_search(struct job *job, struct err *err)
 {
     struct file_copy *args = job_args(job, sizeof *args);
     const uint64_t since_wall_ms = args->since_wall_ms;
+    uint64_t newest_oid = 0;
+    enum status status;
 
     args->since_wall_ms = clock_wall_ms();
-    return files_search_wal(&job->files, &args->search, since_wall_ms, err);
+    status = files_search_wal(&job->files, &args->search, since_wall_ms, err);
+    if (status == STATUS_OK && args->is_last && wal_search_has_file_copy(&args->search)) {
+        status = files_find_newest_database(&job->files, args->major, &newest_oid, err);
+        args->is_gone = status == STATUS_OK && newest_oid < args->search.oldest_oid;
+    }
+    return status;
 }
 
 static void after_search(struct local *local, struct job *job)
@@ -122,8 +131,8 @@ static void after_search(struct local *local, struct job *job)
     }
     state->search = args->is_last ? (struct wal_search){.from_lsn = 0} : args->search;
     state->since_wall_ms = args->since_wall_ms;
-    if (args->is_last && wal_search_has_file_copy(&args->search)) {
-        report(local, args->backup_wall_ms);
+    if (args->is_last && wal_search_has_file_copy(&args->search) && !args->is_gone) {
+        report(local, args->backup_wall_ms, args->search.oldest_oid);
     }
 }
 
@@ -149,6 +158,7 @@ void file_copy_tick(struct local *local)
             state->search.to_lsn = facts->in_recovery ? facts->replayed_lsn : facts->position.lsn;
         }
     }
+    state->major = local->data_version;
     job_submit_aside(JOB_NEW(local, work_search, after_search, *state));
     state->is_running = true;
 }

@@ -91,12 +91,20 @@ void watch_mark_forked(struct local *local, const char *why)
     write_record(local, &record);
 }
 
-void record_note_doubt(struct local *local, enum pg_doubt doubt)
+void record_note_doubt(struct local *local, enum pg_doubt doubt, uint32_t oid)
 {
     struct pg_record record = local->record;
 
-    record.doubt = doubt;
-    record.doubt_id = clock_wall_ms() / 1000;
+    record_add_doubt(&record, doubt, clock_wall_ms() / 1000, oid);
+    write_record(local, &record);
+}
+
+void record_end_doubt(struct local *local)
+{
+    struct pg_record record = local->record;
+
+    record.doubt = PG_DOUBT_NONE;
+    record.doubt_id = record.doubt_oid = 0;
     write_record(local, &record);
 }
 

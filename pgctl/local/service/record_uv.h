@@ -30,7 +30,9 @@ void watch_note_epoch(struct local *local, struct pg_position end);
  * does nothing. The caller will find the same again later. */
 void watch_mark_forked(struct local *local, const char *why);
 /* Notes there that these files may have wrong rows. No action may run. */
-void record_note_doubt(struct local *local, enum pg_doubt doubt);
+void record_note_doubt(struct local *local, enum pg_doubt doubt, uint32_t oid);
+/* Takes that note away. No action may run. */
+void record_end_doubt(struct local *local);
 /* A step of an action: notes there that only `reinit` may replace these files. */
 void record_keep_files(struct local *local, job_next *next);
 /* A step of an action: gives the data directory another id there. If that fails, so does the

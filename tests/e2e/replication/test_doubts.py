@@ -82,8 +82,12 @@ def test_a_copy_of_a_database_counts_only_during_the_backup(lab, moment):
     lab.ctl("reload", node.name, "--force")
     lab.wait_for(lambda: lab.try_sql(f"{dsn(node.address)} dbname=made_{moment}", "SELECT 1"), "it")
     if moment == "during":
-        expect(lab, node.name, "a database was created")
-        rebuild(lab, node.name)
+        expect(lab, node.name, 'check the database "made_during"')
+        lab.sql(primary.name, create.replace("made_during", "heir TEMPLATE made_during"))
+        lab.sql(primary.name, "DROP DATABASE made_during")
+        expect(lab, node.name, 'check the database "heir"')
+        lab.sql(primary.name, "DROP DATABASE heir")
+        lab.wait_for(lambda: not told(lab), "the end of the finding")
     lab.wait_while(lambda: not told(lab), 5, "no doubt")
 
 

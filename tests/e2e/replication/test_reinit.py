@@ -77,6 +77,20 @@ def test_a_clone_is_made_again_if_a_database_was_copied_meanwhile(lab):
 
 
 @pytest.mark.long
+def test_a_database_that_comes_and_goes_during_a_clone_costs_nothing(lab):
+    primary, node = lab.wait_for_primary(), lab.node(lab.replicas()[0])
+    is_default = lab.sql(primary, "SHOW server_version_num")[0][0] < "15"
+    known = len(node.log.read_text())
+    with clone_that_stands(lab, primary, node):
+        lab.sql(primary, "CREATE DATABASE brief TEMPLATE template0"
+                + ("" if is_default else " STRATEGY file_copy"))
+    lab.sql(primary, "DROP DATABASE brief")  # It waits for each process, also for the sender.
+    lab.wait_until_healthy()
+    lab.wait_while(lambda: "a database was created" not in node.log.read_text()[known:], 3,
+                   "neither a second copy nor a doubt")
+
+
+@pytest.mark.long
 def test_reinit_succeeds_without_room_for_both_copies():
     with Lab(names=("n1", "n2"), volumes={"postgres": 400}) as lab:
         lab.start()
