@@ -309,7 +309,9 @@ ROW(CATALOGUE_LOCKED, LOCKS, WARNING, 0,
 TOPIC(REPLAY, "Queries that hold up replay")
 ROW(QUERY_HOLDS_REPLAY, REPLAY, WARNING, 0,
     "a long query of {*role} (pid {pid}) holds up its replay",
-    "wait, end that session, or lower max_standby_streaming_delay")
+    "wait, or end that session; PostgreSQL cancels it after max_standby_streaming_delay; "
+    "hot_standby_feedback = on prevents most such conflicts, but the primary then keeps dead rows "
+    "for as long as the query runs")
 
 TOPIC(LOGIN, "Logins")
 ROW(CLIENT_LOGIN_FAILS, LOGIN, WARNING, SHUTS_OUT | RANKS_LAST,

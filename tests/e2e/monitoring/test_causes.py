@@ -68,7 +68,9 @@ def test_a_query_that_holds_up_replay_is_named(lab):
         reader.cursor().execute("BEGIN; SELECT * FROM report")
         lab.sql(primary, "DROP TABLE report")
         words = f"(pid {reader.get_backend_pid()}) holds up its replay"
-        assert "max_standby_streaming_delay" in assert_steady(lab, replica, words, 1)
+        said = assert_steady(lab, replica, words, 1)
+        assert "max_standby_streaming_delay" in said
+        assert "hot_standby_feedback" in said and "dead rows" in said
     lab.wait_for(lambda: not problem(lab, replica, primary), "the end of the problem")
 
 
