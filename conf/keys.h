@@ -233,7 +233,9 @@
     X("bootstrap.pg_hba", "", LINES, bootstrap.pg_hba, "", NULL,                                   \
       "[\"host replication replicator 10.0.0.0/24 scram-sha-256\", \"host all all 10.0.0.0/24 "    \
       "scram-sha-256\"]",                                                                          \
-      BOOTSTRAP, "These lines come before those of the pg_hba.conf that initdb made.")             \
+      BOOTSTRAP,                                                                                   \
+      "These lines come before those of the pg_hba.conf that initdb made. In a standby cluster "   \
+      "only the rejects and the logins of the nodes come before the lines of the source.")         \
     X("bootstrap.users", "", MAP, bootstrap.users, "", NULL,                                       \
       "{app: {password: secret, options: [createdb]}}", BOOTSTRAP,                                 \
       "These roles are made in a new cluster. Each name has a password and options of CREATE "     \

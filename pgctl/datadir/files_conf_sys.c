@@ -18,6 +18,7 @@
 #include "conf/hba.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/hba_inherit_sys.h"
 #include "pgctl/format/opts.h"
 #include "pgctl/format/owned.h"
 #include "pgctl/format/settings.h"
@@ -1058,13 +1059,84 @@ enum status files_prepend_hba(const struct files *files, const char *lines, stru
     return prepend(files, "pg_hba.conf", lines, err);
 }
 
-enum status files_inherit_access(const struct files *files, const char *lines, struct err *err)
+/* `text` is for free(). A missing file counts as an empty one. */
+static enum status read_hba(const struct files *files, char **text, struct err *err)
+{
+    enum status status;
+
+    files_act_begin(files);
+    status = read_in(files->config_dir, "pg_hba.conf", text, NULL, err);
+    files_act_end(files);
+    if (status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    *text = strdup("");
+    return *text != NULL ? STATUS_OK : ERR(err, FULL, "out of memory for pg_hba.conf");
+}
+
+static enum status write_inherited_hba(
+    const struct files *files, const struct hba_heir *heir, const char *source, struct err *err)
+{
+    char *joined = malloc(CONF_LIMIT_BYTES);
+    enum status status;
+    struct text text;
+
+    if (joined == NULL) {
+        return ERR(err, FULL, "out of memory for pg_hba.conf");
+    }
+    text_init(&text, joined, CONF_LIMIT_BYTES);
+    hba_inherit(heir, source, &text);
+    if (text_overflowed(&text)) {
+        free(joined);
+        return ERR(
+            err, FULL,
+            "bootstrap.pg_hba and %s/pg_hba.conf together have more than %zu bytes; put the lines "
+            "that this cluster needs into postgresql.pg_hba",
+            files->config_dir, CONF_LIMIT_BYTES);
+    }
+    files_act_begin(files);
+    status = write_in(files->config_dir, "pg_hba.conf", joined, err);
+    files_act_end(files);
+    free(joined);
+    return status;
+}
+
+enum status files_inherit_access(
+    const struct files *files, const struct hba_heir *heir, struct err *err)
 {
     static const char head[] = "# The lines below have come from another cluster.";
+    char *source = NULL;
+    enum status status = read_hba(files, &source, err);
 
-    return prepend(files, "pg_ident.conf", head, err) == STATUS_OK
-               ? files_prepend_hba(files, lines == NULL || lines[0] == '\0' ? head : lines, err)
-               : err->status;
+    /* A file outside the data directory is still there from this node's last clone. */
+    if (status != STATUS_OK || text_starts_with(after_let_in(source), heir->head)) {
+        free(source);
+        return status;
+    }
+    status = prepend(files, "pg_ident.conf", head, err);
+    if (status == STATUS_OK) {
+        status = write_inherited_hba(files, heir, source, err);
+    }
+    free(source);
+    return status;
+}
+
+enum status files_extend_restored_hba(
+    const struct files *files, const struct hba_heir *heir, struct err *err)
+{
+    char *source = NULL;
+    enum status status = read_hba(files, &source, err);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (hba_has_reject(source)) {
+        status = write_inherited_hba(files, heir, source, err);
+    } else {
+        status = files_prepend_hba(files, heir->lines, err);
+    }
+    free(source);
+    return status;
 }
 
 enum status files_let_in(

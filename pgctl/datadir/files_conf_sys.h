@@ -118,10 +118,17 @@ MUST_CHECK enum status files_take_libraries(
 MUST_CHECK enum status files_restore_backups(
     const struct files *files, const char *user, struct err *err);
 
-/* After a clone of another cluster, its access files become the user's own, after `lines`, which
- * may be NULL. Otherwise those of its initdb would come back, and let no replica in. */
+struct hba_heir;
+
+/* After a clone of another cluster, its access files become the user's own. Otherwise those of its
+ * initdb would come back, and let no replica in. hba_inherit_sys.h says where our lines go. */
 MUST_CHECK enum status files_inherit_access(
-    const struct files *files, const char *lines, struct err *err);
+    const struct files *files, const struct hba_heir *heir, struct err *err);
+
+/* Adds our lines after a bootstrap.method of the user's. A pg_hba.conf with a reject counts as that
+ * of another cluster. Any other may be that of initdb, whose `trust` must not come first. */
+MUST_CHECK enum status files_extend_restored_hba(
+    const struct files *files, const struct hba_heir *heir, struct err *err);
 
 /*
  * Puts the lines of `bootstrap.pg_hba` into pg_hba.conf. They come before the other lines, because

@@ -183,6 +183,18 @@ bool files_own_is_away(const struct files *files)
     return find_stash(files, &stash);
 }
 
+bool files_own_has(const struct files *files, const char *name)
+{
+    char dir[FILES_PATH_SIZE];
+    char path[FILES_PATH_SIZE];
+    struct stash stash;
+    struct err err;
+
+    return find_stash(files, &stash) &&
+           files_path(dir, stash.dir, OWNED_NODE_DIR, &err) == STATUS_OK &&
+           files_path(path, dir, name, &err) == STATUS_OK && files_has_entry(path);
+}
+
 static enum status visit_kind(
     const struct stash *stash, const char *kind, files_visitor *visit, struct err *err)
 {

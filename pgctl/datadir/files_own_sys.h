@@ -16,6 +16,9 @@ MUST_CHECK enum status files_stash_own(
 
 bool files_own_is_away(const struct files *files);
 
+/* Whether a file of this name is away, and will replace the one in the data directory. */
+bool files_own_has(const struct files *files, const char *name);
+
 /* Puts copies of the small ones into the data directory: a program may need a setting or a key. */
 MUST_CHECK enum status files_lend_own(const struct files *files, struct err *err);
 

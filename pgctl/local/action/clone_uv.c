@@ -41,6 +41,7 @@
 #include "pgctl/datadir/files_verify_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/datadir/files_work_sys.h"
+#include "pgctl/datadir/hba_inherit_sys.h"
 #include "pgctl/local/action/compare_uv.h"
 #include "pgctl/local/action/lost_uv.h"
 #include "pgctl/local/action/method_uv.h"
@@ -61,7 +62,6 @@
 #define BASEBACKUP_TRIES 2
 #define RETRY_MS         1000
 #define ROOM_EVERY_MS    5000
-#define HBA_BYTES        ((size_t)1 << 20)
 #define MEGABYTE         (UINT64_C(1) << 20)
 
 enum old_files {
@@ -166,24 +166,6 @@ void action_end_with_look(struct local *local)
     job_submit_action(job_new(local, work_look, after_last_look));
 }
 
-char *action_print_first_hba(const struct local *local)
-{
-    const struct node *list = local->conf->bootstrap.pg_hba;
-    char *lines;
-    struct text text;
-
-    if (list == NULL) {
-        return NULL;
-    }
-    lines = malloc(HBA_BYTES);
-    ASSERT(lines != NULL);
-    text_init(&text, lines, HBA_BYTES);
-    for (const struct node *at = list->first; at != NULL; at = at->next) {
-        text_addf(&text, "%s\n", node_text(at) != NULL ? node_text(at) : "");
-    }
-    return lines;
-}
-
 struct finish_args {
     struct files_look look;
     struct pg_position record_at;
@@ -228,6 +210,11 @@ static enum status replace_old(const struct files *files, struct files_look *loo
     return status != STATUS_OK ? status : files_return_own(files, err);
 }
 
+static bool gets_own_hba_back(const struct files *files)
+{
+    return text_equal(files->config_dir, files->data_dir) && files_own_has(files, "pg_hba.conf");
+}
+
 static enum status work_finish(struct job *job, struct err *err)
 {
     struct finish_args *args = job_args(job, sizeof *args);
@@ -248,7 +235,8 @@ static enum status work_finish(struct job *job, struct err *err)
         status =
             files_restore_backups(&job->files, job->settings.hba == NULL ? job->text : NULL, err);
     }
-    if (status == STATUS_OK && args->is_foreign && job->settings.own_hba) {
+    if (status == STATUS_OK && args->is_foreign && job->settings.own_hba &&
+        !gets_own_hba_back(&job->files)) {
         status = files_inherit_access(&job->files, job->memory, err);
     }
     /* The copy of the source's record says what its WAL contains; the directory is a new one. */
@@ -302,8 +290,10 @@ static void finish_clone(struct local *local)
     job->work = work_finish;
     job->text = strdup(local->conf->postgresql.replication.username);
     ASSERT(job->text != NULL);
-    job->memory = action_print_first_hba(local);
     args->is_foreign = local->action.upstream.remote;
+    if (args->is_foreign) {
+        job->memory = hba_heir_new(local->conf);
+    }
     args->is_base_backup = !local->clone->is_custom;
     args->source_lacks = local->clone->source_lacks;
     if (args->source_lacks == 0 && args->is_base_backup && !is_at_stake) {

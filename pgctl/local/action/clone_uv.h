@@ -11,9 +11,6 @@ void action_clone(struct local *local);
 /* Ends INITDB, CLONE and REWIND. Before that, the facts get the present state of the directory. */
 void action_end_with_look(struct local *local);
 
-/* The lines of bootstrap.pg_hba, for free(); NULL if there are none. */
-char *action_print_first_hba(const struct local *local);
-
 /* PostgreSQL's programs have flags without a value. A script gets the value "true" or "false". */
 enum action_options {
     ACTION_OPTIONS_PROGRAM,

@@ -18,6 +18,7 @@
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
+#include "pgctl/datadir/hba_inherit_sys.h"
 #include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/action/method_uv.h"
 #include "pgctl/local/action/recover_uv.h"
@@ -403,12 +404,27 @@ static void forget_checks(struct local *local)
     step_next(local);
 }
 
+struct write_args {
+    bool may_be_restored; /* pg_hba.conf may be that of a backup, and no setting replaces it. */
+};
+
+static enum status add_first_hba(struct job *job, struct err *err)
+{
+    const struct write_args *args = job_args(job, sizeof *args);
+    const struct hba_heir *heir = job->memory;
+
+    if (args->may_be_restored) {
+        return files_extend_restored_hba(&job->files, heir, err);
+    }
+    return files_prepend_hba(&job->files, heir->lines, err);
+}
+
 static enum status work_write(struct job *job, struct err *err)
 {
     enum status status = files_sync(&job->files, err);
 
-    if (status == STATUS_OK && job->text != NULL) {
-        status = files_prepend_hba(&job->files, job->text, err);
+    if (status == STATUS_OK && job->memory != NULL) {
+        status = add_first_hba(job, err);
     }
     return status == STATUS_OK ? files_write_settings(&job->files, &job->settings, err) : status;
 }
@@ -430,6 +446,7 @@ static void warn_of_lines(const struct local *local)
 static void write_files(struct local *local)
 {
     struct job *job;
+    struct write_args *args;
 
     /* What PostgreSQL refuses must not get into the files: there it would count as sound. */
     if (check_holds_up(local, write_files)) {
@@ -438,7 +455,11 @@ static void write_files(struct local *local)
     warn_of_lines(local);
     job = local_conf_job(local, job_next_step);
     job->work = work_write;
-    job->text = action_print_first_hba(local);
+    args = job_args(job, sizeof *args);
+    args->may_be_restored = local->conf->bootstrap.custom != NULL && job->settings.own_hba;
+    if (local->conf->bootstrap.pg_hba != NULL) {
+        job->memory = hba_heir_new(local->conf);
+    }
     job->settings.keep_signal = false;
     job->settings.signal = FILES_SIGNAL_PRIMARY;
     job_submit_action(job);

@@ -9,7 +9,8 @@ import yaml
 import manual
 import one_server
 from empty_machine import SETTINGS, wait_for, wait_until_whole
-from lab import BareLab
+from lab import PASSWORD, POSTGRES_PROGRAMS, BareLab, dsn
+from net import SUBNET
 from one_server import CONTENT, begin, finish, line_of, refuse, sql, succeed
 from test_from_server import OF_THE_CLUSTER, shop
 from test_standby_cluster import SITE_B, follow, join, start_other_site
@@ -127,22 +128,51 @@ def test_an_invitation_hides_no_line_by_which_nodes_log_in_without_a_password():
         assert lines_of(a1) == [for_b, *own]
 
 
+ROLES = ("app", "guest", "intern")
+
+
+def admitted(lab, name):
+    target = dsn(lab.node(name).address)
+    return [role for role in ROLES if lab.try_sql(f"{target} user={role}", "SELECT 1")]
+
+
 @pytest.mark.bare("the second site must have no pg_hba in its configuration")
-def test_a_site_from_files_by_hand_gets_the_lines_of_its_source_after_its_own():
-    theirs = ["local all all trust", "host all all all md5", "host replication all all md5"]
+def test_a_site_from_files_by_hand_rejects_the_roles_that_its_source_rejects():
+    theirs = ["host all intern all reject", "local all all trust",
+              "host all guest,postgres all md5", "host replication all all md5"]
+    ours = ["host all guest all reject", "host replication replicator samenet md5",
+            f"host all all {SUBNET}0/24 md5"]
     with BareLab(names=["a1"], outsiders=SITE_B) as lab:
         lab.node("a1").change_settings({
             "bootstrap": {"pg_hba": None},
             "postgresql": {"pg_hba": theirs, "pg_ident": ["jobs root app"]}})
         join(lab, SITE_B, {
-            "bootstrap": {"pg_hba": ["host shop guest all reject"],
-                          "dcs": {"standby_cluster": follow(lab, ["a1"])}},
+            "bootstrap": {"pg_hba": ours, "dcs": {"standby_cluster": follow(lab, ["a1"])}},
             "postgresql": {"pg_hba": None}})
         lab.start()
         lab.wait_until_healthy()
+        for role in ROLES:
+            lab.sql("a1", f"CREATE ROLE {role} LOGIN PASSWORD '{PASSWORD}'")
+        assert admitted(lab, "a1") == ["guest"]
         start_other_site(lab)
-        for node in lab.nodes.values():
-            lines = (node.data / "pg_hba.conf").read_text().splitlines()
-            assert [line for line in lines if line[:1] not in "#"] == [
-                "host shop guest all reject", *theirs]
+        for name, node in lab.nodes.items():
+            assert lab.wait_for(lambda at=name: admitted(lab, at), "a login") == ["app"]
             assert "jobs root app" in (node.data / "pg_ident.conf").read_text()
+        assert any(f'"{ours[-1]}" of bootstrap.pg_hba also admits' in node.log.read_text()
+                   for node in lab.nodes.values())
+
+
+@pytest.mark.long
+@pytest.mark.bare("the cluster must have no pg_hba in its configuration")
+def test_a_bootstrap_method_keeps_the_rejects_of_the_data_that_it_brings():
+    with BareLab(names=["n1"]) as lab:
+        node = lab.node("n1")
+        script = node.dir / "restore.sh"
+        script.write_text(f"{POSTGRES_PROGRAMS}/initdb --no-sync -U postgres {node.data} &&\n"
+                          f"echo host all intern all reject >>{node.data}/pg_hba.conf\n")
+        node.change_settings({"bootstrap": {"method": "own", "own": {"command": f"sh {script}"}}})
+        lab.start()
+        lab.wait_until_healthy()
+        for role in ROLES:
+            lab.sql("n1", f"CREATE ROLE {role} LOGIN PASSWORD '{PASSWORD}'")
+        assert admitted(lab, "n1") == ["app", "guest"]
