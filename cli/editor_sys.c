@@ -17,14 +17,33 @@ static enum status sys_err(struct err *err, const char *what, const char *name)
     return ERR(err, IO, "could not %s \"%s\": %s", what, name, strerror(errno));
 }
 
-/* Through the shell: $EDITOR may have arguments. The path is an argument, never part of it. The
+static int run_on_terminal(const char *const argv[], struct err *err)
+{
+    return run_process(&(struct run){.argv = argv, .outlives_signals = true}, err);
+}
+
+/* $EDITOR is a line for the shell, and may have arguments. The path is never part of that line. The
  * shell has to outlive a Ctrl-C, which in vi only ends the typing of text. */
+static int run_editor(const char *path, struct err *err)
+{
+    static const char line[] = "trap : INT QUIT; eval \"$EDITOR\" '\"$1\"'";
+    const char *chosen = getenv("EDITOR");
+    int status;
+
+    if (chosen != NULL && chosen[0] != '\0') {
+        return run_on_terminal(
+            (const char *const[]){"/bin/sh", "-c", line, "editor", path, NULL}, err);
+    }
+    status = run_on_terminal((const char *const[]){"editor", path, NULL}, err);
+    if (status != RUN_MISSING) {
+        return status;
+    }
+    return run_on_terminal((const char *const[]){"vi", path, NULL}, err);
+}
+
 static enum status wait_for_editor(const char *path, struct err *err)
 {
-    static const char line[] =
-        "trap : INT QUIT; eval \"${EDITOR:-$(command -v editor || echo vi)}\" '\"$1\"'";
-    const char *const argv[] = {"/bin/sh", "-c", line, "sh", path, NULL};
-    const int status = run_process(&(struct run){.argv = argv, .outlives_signals = true}, err);
+    const int status = run_editor(path, err);
 
     if (status == 0 || status == RUN_FAILED) {
         return status == 0 ? STATUS_OK : err->status;

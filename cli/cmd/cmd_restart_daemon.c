@@ -14,9 +14,12 @@
 #include "base/time.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
+#include "cli/kit/digest_gnutls.h"
 #include "cli/kit/run_sys.h"
+#include "cli/kit/unit_sys.h"
 
 #define OUTPUT_SIZE 4096
+#define UNIT_SIZE   ((size_t)1 << 20)
 #define PATIENCE_MS 30000
 #define ANSWER_MS   5000
 #define POLL_MS     100
@@ -82,32 +85,23 @@ static int check_settings(const char *path)
 }
 
 /*
- * Prints a hash of what systemd would give to a new process. It fails if systemd has not read the
- * unit as it is, or if a start does more than to run the daemon. The service's own user makes the
- * note, so a file that only root may read gives two hashes that differ.
+ * Hashes what systemd would give to a new process, in the form of a line of sha256sum. The
+ * service's own user makes the note, so a file that only root may read gives two hashes that
+ * differ.
  */
 static bool hash_unit(char hash[OUTPUT_SIZE])
 {
-    static const char script[] =
-        "set -e\n"
-        "show() { timeout 10 systemctl show --value --property=\"$1\" " PRODUCT_NAME "; }\n"
-        "unit=$(timeout 10 systemctl cat " PRODUCT_NAME ")\n"
-        "[ \"$(show NeedDaemonReload)\" = no ]\n"
-        "show ExecStart | grep -q '^{ path=[^ ]*/" PRODUCT_NAME " ;'\n"
-        "! echo \"$unit\" | grep -qE '^ *(ExecStartPre|ExecCondition|[A-Za-z]*Credential)' || "
-        "exit\n"
-        "{\n"
-        "    set +e\n"
-        "    show InvocationID\n"
-        "    echo \"$unit\" | grep -vE '^(#|$)'\n"
-        "    timeout 10 systemctl show-environment\n"
-        "    id \"$(show User)\"\n"
-        "    show EnvironmentFiles | sed 's/ (ignore_errors=.*//' |\n"
-        "        while IFS= read -r files; do (IFS=; cat $files </dev/null); done\n"
-        "} 2>&1 | sha256sum\n";
-    const char *const shell[] = {"sh", "-c", script, NULL};
+    static char bytes[UNIT_SIZE];
+    struct text unit;
+    struct text line;
 
-    return run_program(shell, hash, OUTPUT_SIZE) == 0;
+    text_init(&unit, bytes, sizeof bytes);
+    text_init(&line, hash, OUTPUT_SIZE);
+    if (!unit_describe(&unit) || !digest_add_sha256(&unit, &line)) {
+        return false;
+    }
+    text_add(&line, "  -\n");
+    return true;
 }
 
 /* Without a hash it leaves no note. One of an earlier start fits no later one. */

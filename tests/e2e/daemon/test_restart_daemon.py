@@ -20,6 +20,7 @@ cd "$(dirname "$0")"
 case "$*" in
 "show --value"*) sed -n "s/^${3#*=}=//p" properties ;;
 "show "*) cat service ;;
+show-environment) echo LANG=C.UTF-8 ;;
 cat*) cat unit ;;
 kill*USR2*) echo "$*" >>killed && { [ -e hangs ] || sed -i "s/since 1/$(cat answer)/" service; } ;;
 kill*) echo "$*" >>killed && sed -i s/MainPID=7/MainPID=8/ service ;;
@@ -35,6 +36,20 @@ EnvironmentFiles=variables (ignore_errors=no)
 """
 KILL = "kill --kill-who=main --signal=KILL pgbaton\n"
 ASK = KILL.replace("KILL", "USR2")
+
+# The note as release 0.5.0 makes it. An upgrade would kill the daemon if ours were another one.
+OLD_NOTE = r"""
+show() { systemctl show --value --property="$1" pgbaton; }
+{
+    set +e
+    show InvocationID
+    echo "$(systemctl cat pgbaton)" | grep -vE '^(#|$)'
+    systemctl show-environment
+    id "$(show User)"
+    show EnvironmentFiles | sed 's/ (ignore_errors=.*//' |
+        while IFS= read -r files; do (IFS=; cat $files </dev/null); done
+} 2>&1 | sha256sum >/run/pgbaton-unit/sha256"""
+MORE_FILES = r"printf 'EnvironmentFiles=%s (ignore_errors=yes)\n' 'var*' 'no such*' >>properties"
 
 
 def restart_daemon(folder, service=SHIPPED, more_settings="", before=":"):
@@ -61,6 +76,9 @@ def restart_daemon(folder, service=SHIPPED, more_settings="", before=":"):
 @pytest.mark.parametrize("service, before, signals", [
     (OFFERS, 'note "$@"', ASK),
     (OFFERS, 'note "$@"; echo "# Only a comment." >>unit', ASK),
+    pytest.param(OFFERS, OLD_NOTE, ASK, id="old note"),
+    pytest.param(OFFERS, MORE_FILES + OLD_NOTE, ASK, id="old note with patterns"),
+    (OFFERS, 'echo LoadCredential=key >>unit; note "$@"', KILL),
     (SHIPPED, 'note "$@"', KILL),
     (OFFERS, ":", KILL),
     (OFFERS, 'note "$@"; echo Nice=5 >>unit', KILL),
