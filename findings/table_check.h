@@ -245,6 +245,10 @@ ROW(POSTGRESQL_TOO_OLD, CHECK_HERE, WRONG, 0,
 ROW(POSTGRESQL_OF_OTHER_MAJOR, CHECK_HERE, WRONG, 0,
     "the database is of version {major}, and {directory} is {version}",
     "set postgresql.bin_dir to the programs of version {major}")
+ROW(PACKAGE_REMOVABLE, CHECK_HERE, NOTE, 0,
+    "the package {*package} runs here, and `apt autoremove` takes it as soon as no other package "
+    "depends on it",
+    "run `apt-mark manual {package}`")
 ROW(POSTGRESQL_UPDATE_PENDING, CHECK_HERE, WARNING, 0,
     "{major}.{running} runs here, and {major}.{installed} is installed",
     "when it is installed on all nodes: " CTL("restart --switchover {scope}"))

@@ -9,6 +9,7 @@
 #include "base/file_sys.h"
 #include "cli/check/check_cluster.h"
 #include "cli/check/check_machine.h"
+#include "cli/check/here_apt_sys.h"
 #include "cli/check/here_postgres_sys.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
@@ -335,6 +336,7 @@ static void ask_server(
         this_node_look_at_programs(&conf->postgresql, server.major, &programs);
         check_installed(
             check, programs.version, member_number(postgresql, "server_version"), conf->scope);
+        here_ask_apt(&programs, check);
     } else if (try_login(check, conf, &server, member->name, true)) {
         (void)try_login(check, conf, &server, member->name, false);
     }

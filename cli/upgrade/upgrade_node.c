@@ -18,6 +18,7 @@
 #include "cli/told.h"
 #include "cli/upgrade/accept_sys.h"
 #include "cli/upgrade/compare_sys.h"
+#include "cli/upgrade/debian_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/reuse_sys.h"
 #include "cli/upgrade/settings.h"
@@ -355,6 +356,7 @@ int upgrade_node_check(struct upgrade_node *node, bool is_primary)
             node->settings);
     }
     tell_methods(node);
+    debian_tell_before(&node->upgrade, &node->ctl->tree);
     node->upgrade.has_auto_backup = tree_get(node->config, BACKUP_SECTION ".stanza") != NULL;
     if (check_variables() != CTL_OK || check_backups(node) != CTL_OK ||
         upgrade_node_do(node, dirs_check) != CTL_OK) {
@@ -745,6 +747,9 @@ int upgrade_node_forget(struct upgrade_node *node, bool force)
         upgrade_node_do(node, dirs_remove_old) != CTL_OK ||
         as_owner_of_settings(node, work_forget_settings) != CTL_OK) {
         return CTL_FAILED;
+    }
+    if (!node->witness) {
+        debian_tell_after(&node->upgrade, &node->ctl->tree);
     }
     (void)printf(
         "The settings of this node have changed. Now run: sudo systemctl reload " PRODUCT_NAME

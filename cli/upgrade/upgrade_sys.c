@@ -392,18 +392,22 @@ static enum status set_timeline(const struct upgrade *upgrade, uint32_t timeline
 {
     static const char history[] =
         "# This timeline begins with an upgrade, and has none before it.\n";
-    /* Only a start writes the parameters into the control file again. It opens no table. */
-    static const char start[] =
-        "exec \"$0/postgres\" --single -D \"$1\" -c shared_preload_libraries= template1 </dev/null";
     const char *segment = DIRS_PATH("%08X0000000000000001", timeline);
     const char *path = DIRS_PATH("%s/pg_wal/%08X.history", upgrade->new_data, timeline);
     const char *reset[] = {
         DIRS_PATH("%s/pg_resetwal", upgrade->new_programs), "-l", segment, upgrade->new_data, NULL};
-    const char *shell[] = {"/bin/sh", "-c", start, upgrade->new_programs, upgrade->new_data, NULL};
-    enum status status = upgrade_run_program(reset, err);
+    const char *postgres = DIRS_PATH("%s/postgres", upgrade->new_programs);
+    const char *start[] = {
+        postgres,    "--single", "-D", upgrade->new_data, "--shared_preload_libraries=",
+        "template1", NULL};
 
-    status = status != STATUS_OK ? status : file_replace(path, history, strlen(history), 0600, err);
-    return status != STATUS_OK ? status : upgrade_run_program(shell, err);
+    if (upgrade_run_program(reset, err) != STATUS_OK ||
+        file_replace(path, history, strlen(history), 0600, err) != STATUS_OK) {
+        return err->status;
+    }
+    /* Only a start writes the parameters into the control file again. This one gets no input, so it
+     * ends at once, and opens no table. */
+    return upgrade_run_program(start, err);
 }
 
 /* The files of the node take their place. */
