@@ -41,6 +41,7 @@ make_asan() { make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 "$@"; }
 read_sources() {
     step fmt-check 300 $(make_ fmt-check)
     step includes 300 $(make_ includes)
+    step shells 300 "$python" tests/lint/shells.py
     step links 300 tests/lint/links.sh
     counted sizes 300 tests/lint/sizes.sh
     if command -v systemd-analyze >/dev/null; then
