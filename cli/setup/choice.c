@@ -18,6 +18,11 @@
 #define MAJOR_FIRST 13
 #define MAJOR_LAST  99
 
+#define FIRST_FREE_PORT 1024
+#define RAFT_PORT       2222
+#define PGBOUNCER_PORT  6432
+#define API_PORT        8008
+
 /* --- Which nodes --- */
 
 static enum status add_node(struct plan *plan, const char *text, struct err *err)
@@ -219,6 +224,48 @@ static enum status choose_mode(const struct choice *choice, struct plan *plan, s
                : ERR(err, INVALID, "--mode %s: give quorum or async", choice->mode);
 }
 
+const char *choice_owner_of_port(const struct plan *plan, uint16_t port)
+{
+    if (port < FIRST_FREE_PORT) {
+        return "the user root";
+    }
+    if (port == RAFT_PORT || port == API_PORT) {
+        return "the daemon";
+    }
+    if (port == PGBOUNCER_PORT && plan->has_pgbouncers) {
+        return "PgBouncer";
+    }
+    return NULL;
+}
+
+/* With --from-server the plan has a port already. */
+static enum status choose_port(const char *typed, struct plan *plan, struct err *err)
+{
+    int64_t port = 0;
+    const char *owner;
+
+    if (typed == NULL) {
+        return STATUS_OK;
+    }
+    if (typed[0] == '0' || typed[strspn(typed, "0123456789")] != '\0' ||
+        !value_count(typed, &port) || port > UINT16_MAX) {
+        return ERR(
+            err, INVALID, "--port %s: give a number from %d to %d", typed, FIRST_FREE_PORT,
+            UINT16_MAX);
+    }
+    owner = choice_owner_of_port(plan, (uint16_t)port);
+    if (owner != NULL) {
+        return ERR(err, INVALID, "--port %s: this port is for %s; give another one", typed, owner);
+    }
+    if (plan->port != NULL && !text_equal(plan->port, typed)) {
+        return ERR(
+            err, INVALID, "--port %s: the server keeps its port %s; leave out --port", typed,
+            plan->port);
+    }
+    plan->port = typed;
+    return STATUS_OK;
+}
+
 static enum status choose_tls(
     struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
 {
@@ -327,6 +374,7 @@ enum status choice_plan(
         plan_check_name(plan->scope, err) != STATUS_OK ||
         plan_check_name(plan->superuser, err) != STATUS_OK ||
         choose_mode(choice, plan, err) != STATUS_OK ||
+        choose_port(choice->port, plan, err) != STATUS_OK ||
         check_vip(choice, plan, "--vip", choice->vip, err) != STATUS_OK ||
         check_vip(choice, plan, "--proxy-vip", choice->proxy_vip, err) != STATUS_OK ||
         ((choice->has_tls || choice->tls_names.count > 0) &&

@@ -13,6 +13,7 @@ struct choice {
     const char *ttl;
     const char *major;
     const char *data_dir;
+    const char *port;
     const char *backup;
     const char *vip;
     const char *proxy_vip;
@@ -37,6 +38,9 @@ struct choice {
 
 /* Asks for the nodes and the mode, until the answers can be used. False if the user gives up. */
 MUST_CHECK bool choice_ask(struct ctl *ctl, struct choice *choice, struct plan *plan);
+
+/* Names what else needs this port on a node of the plan; NULL if PostgreSQL may have it. */
+const char *choice_owner_of_port(const struct plan *plan, uint16_t port);
 
 /* Fills in the plan, and changes nothing on this machine. */
 MUST_CHECK enum status choice_plan(

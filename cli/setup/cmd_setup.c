@@ -91,7 +91,7 @@ static int make_plan(void *argument)
     }
     if (choice->from_backup != NULL) {
         server_put_text(ctl, job->root, "bootstrap." SETUP_METHOD ".source", job->request + 1);
-    } else if (choice->standby_of == NULL && !choice->from_server) {
+    } else if (choice->standby_of == NULL && !choice->from_server && choice->earlier == NULL) {
         locale_choose(ctl, job->root);
     }
     return tree_full(&ctl->tree) ? ctl_error("out of memory") : CTL_OK;
@@ -161,6 +161,7 @@ static enum status keep_first(
         choice->ttl != NULL ? "bootstrap.dcs.ttl" : NULL,
         choice->major != NULL ? "postgresql.bin_dir" : NULL,
         choice->data_dir != NULL ? "postgresql.data_dir" : NULL,
+        choice->port != NULL ? "postgresql.connect_address" : NULL,
         "pgbouncer.databases_file",
         "bootstrap.dcs.auto_backup.directory",
     };
@@ -226,6 +227,19 @@ static enum status write_beside(
     return status;
 }
 
+/* The file tells, because a backup or an earlier run may have chosen the port. */
+static enum status recall_port(struct setup *job, struct err *err)
+{
+    struct node *root = NULL;
+
+    if (settle_read_own(job->ctl, &root, err) != STATUS_OK) {
+        return err->status;
+    }
+    job->plan.port =
+        nodes_port(member_field(tree_get(root, "postgresql"), "listen"), job->plan.port);
+    return STATUS_OK;
+}
+
 static int write_proxies(void *argument)
 {
     static const char clients[] = "the machines of your clients";
@@ -236,6 +250,9 @@ static int write_proxies(void *argument)
     char interface[32];
     enum status status;
 
+    if (recall_port(job, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
     proxies_add_haproxy(plan, &ctl->text);
     status = write_beside(ctl, PROXIES_HAPROXY_FILE, clients, &ctl->text, &err);
     if (status == STATUS_OK) {
@@ -412,6 +429,9 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "backup", 0, &choice->backup, "DIR",
             "pgBackRest makes backups into this directory, which all nodes share"),
         OPTION_VALUE("data-dir", 0, &choice->data_dir, "DIR", "where PostgreSQL keeps its data"),
+        OPTION_VALUE(
+            "port", 0, &choice->port, "NUMBER",
+            "of PostgreSQL; default 5432, or with --lost the old one"),
         OPTION_FLAG(
             "from-server", 0, &choice->from_server,
             "begin with the server that runs here; its data directory may follow"),

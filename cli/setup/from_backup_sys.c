@@ -135,13 +135,14 @@ static int check_stanza(const struct setup *job, const struct backups *ours)
         }
     }
     free(names);
-    return text.length == 0
-               ? status
-               : ctl_error(
-                     "these stanzas have the same database as %s, with newer WAL:%s. Each may be a "
-                     "promoted standby cluster, or only a copy. Name the one that was in "
-                     "production last with --stanza, even if that is %s",
-                     own, text.data, own);
+    if (text.length == 0) {
+        return status;
+    }
+    return ctl_error(
+        "these stanzas have the same database as %s, with newer WAL:%s. Each may be a "
+        "promoted standby cluster, or only a copy. Name the one that was in "
+        "production last with --stanza, even if that is %s",
+        own, text.data, own);
 }
 
 static int plan_recovery(void *argument)
@@ -275,12 +276,13 @@ static int check_places(void *argument)
         }
         free_mb += links_share_volume(place, above) ? 0 : links_free_bytes(place) / MB;
     }
-    return free_mb >= needed_mb
-               ? CTL_OK
-               : ctl_error(
-                     "the backup needs %" PRIu64 " MB, and \"%s\" has room for %" PRIu64
-                     " MB; make room, or choose another place with --data-dir",
-                     needed_mb, recovery->dir, free_mb);
+    if (free_mb >= needed_mb) {
+        return CTL_OK;
+    }
+    return ctl_error(
+        "the backup needs %" PRIu64 " MB, and \"%s\" has room for %" PRIu64
+        " MB; make room, or choose another place with --data-dir",
+        needed_mb, recovery->dir, free_mb);
 }
 
 bool from_backup_keeps_stanza(const struct setup *job)
@@ -340,12 +342,13 @@ int from_backup_check(struct setup *job)
     recovery->programs = job->plan.bin_dir;
     recovery->user = job->plan.superuser;
     if (job->source.is_recalled) {
-        return text_equal(recovery->dir, job->plan.data_dir)
-                   ? CTL_OK
-                   : ctl_error(
-                         "an earlier run has put data into \"%s\"; give that as --data-dir, or "
-                         "run: sudo " CTL_NAME " setup --undo",
-                         recovery->dir);
+        if (text_equal(recovery->dir, job->plan.data_dir)) {
+            return CTL_OK;
+        }
+        return ctl_error(
+            "an earlier run has put data into \"%s\"; give that as --data-dir, or "
+            "run: sudo " CTL_NAME " setup --undo",
+            recovery->dir);
     }
     if (job->plan.data_dir[0] != '/' ||
         !text_copy(recovery->dir, sizeof recovery->dir, job->plan.data_dir)) {
@@ -363,6 +366,7 @@ int from_backup_check(struct setup *job)
     if (as_postgres(job, check_places) != CTL_OK) {
         return CTL_FAILED;
     }
+    from_backup_announce_port(job);
     return job->choice.checks ? try_recovery(job, DIRS_PATH("%s/" TRIAL_DIR, above)) : CTL_OK;
 }
 
@@ -500,10 +504,38 @@ static int discard_for_good(void *argument)
     return CTL_OK;
 }
 
+static unsigned list_facts(const struct choice *choice)
+{
+    unsigned facts = HERITAGE_OF_BACKUP;
+
+    if (choice->is_copy) {
+        facts |= HERITAGE_IS_COPY;
+    }
+    if (choice->is_lost || choice->backup != NULL) {
+        facts |= HERITAGE_GETS_BACKUPS;
+    }
+    return facts;
+}
+
+static int explain_failure(const struct recovery *recovery, const struct err *err)
+{
+    const char *refusal = strstr(err->text, "FATAL:  ");
+
+    if (refusal == NULL) {
+        return ctl_fail(err);
+    }
+    return ctl_error(
+        "this machine needs the locales of the old ones, and --superuser if their superuser was "
+        "not %s. PostgreSQL says: %s",
+        recovery->user, refusal);
+}
+
 static int fetch(void *argument)
 {
     struct setup *job = argument;
     struct recovery *recovery = &job->recovery;
+    struct heritage heritage = {
+        .ctl = job->ctl, .recovery = recovery, .facts = list_facts(&job->choice)};
     bool lacks = false;
     struct err err;
 
@@ -512,22 +544,17 @@ static int fetch(void *argument)
     }
     if (recovery_run(recovery, &err) != STATUS_OK || change_catalog(job, &err) != STATUS_OK ||
         heritage_check_databases(recovery, &lacks, &err) != STATUS_OK ||
+        heritage_ask_locale(recovery, heritage.locale, &err) != STATUS_OK ||
         recovery_end(recovery, &err) != STATUS_OK ||
         (from_backup_keeps_stanza(job) && note_left(job, &err) != STATUS_OK) ||
-        heritage_take(job->ctl, &job->plan, job->choice.is_copy, &err) != STATUS_OK) {
-        const char *refusal = strstr(err.text, "FATAL:  ");
-
-        return refusal == NULL
-                   ? ctl_fail(&err)
-                   : ctl_error(
-                         "this machine needs the locales of the old ones, and --superuser if "
-                         "their superuser was not %s. PostgreSQL says: %s",
-                         recovery->user, refusal);
+        heritage_take(&heritage, &err) != STATUS_OK) {
+        return explain_failure(recovery, &err);
     }
     heritage_check_parameters(recovery, &lacks);
-    return lacks && recovery->is_trial
-               ? ctl_error("this machine lacks what the warnings above name; install that first")
-               : CTL_OK;
+    if (lacks && recovery->is_trial) {
+        return ctl_error("this machine lacks what the warnings above name; install that first");
+    }
+    return CTL_OK;
 }
 
 /* pgBackRest cannot fetch only the catalogues, and the WAL may change them. */
@@ -552,6 +579,9 @@ static int try_recovery(struct setup *job, const char *dir)
     job->plan.data_dir = job->recovery.dir;
     job->recovery.is_trial = true;
     status = as_postgres(job, fetch);
+    if (status == CTL_OK) {
+        status = source_try_settings(job);
+    }
     if (as_postgres(job, discard_for_good) != CTL_OK || rmdir(dir) != 0) {
         return ctl_error("could not remove \"%s\"; remove it yourself", dir);
     }

@@ -3,85 +3,72 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/file_sys.h"
 #include "cli/kit/cluster.h"
+#include "cli/setup/heritage_lines.h"
 #include "conf/backup.h"
-#include "conf/pgparams.h"
 #include "conf/size_sys.h"
 
-#define PAGE_BYTES        8192
 #define TIMESCALE_WORKERS "timescaledb.max_background_workers"
 
-/* `names` has a blank before and after each name. */
-static bool is_among(const char *name, const char *names)
-{
-    char word[TREE_PATH_MAX];
+#define OLD_SOURCE   "it may fetch from the old cluster or its archive"
+#define OLD_PLACE    "it names a place on the old machines"
+#define OLD_READERS  "nobody reads the slots of a copy, so they would fill its disk"
+#define OLD_PROGRAMS "its programs may act on production"
 
-    text_print(word, sizeof word, " %s ", name);
-    return strcasestr(names, word) != NULL;
-}
+/* The settings that a new cluster leaves behind. heritage_rules.c has the parameters. */
+static const struct left_setting {
+    const char *section; /* NULL: the top of the configuration. */
+    const char *key;
+    unsigned facts; /* The row counts if one of these holds. */
+    const char *why;
+} left_settings[] = {
+  /* clang-format off */
+    {NULL, "pause",           HERITAGE_OF_BACKUP, "a paused cluster starts no primary"},
+    {NULL, "standby_cluster", HERITAGE_OF_BACKUP, "the new cluster takes writes itself"},
+    {NULL, BACKUP_SECTION,    HERITAGE_IS_COPY,   "a copy only reads the old stanza"},
+    {NULL,         "slots",                       HERITAGE_IS_COPY,   OLD_READERS},
+    {NULL,         "permanent_slots",             HERITAGE_IS_COPY,   OLD_READERS},
+    {NULL,         "permanent_replication_slots", HERITAGE_IS_COPY,   OLD_READERS},
+    {"postgresql", "recovery_conf",               HERITAGE_OF_BACKUP, OLD_SOURCE},
+    {"postgresql", "create_replica_methods",      HERITAGE_OF_BACKUP, OLD_SOURCE},
+    {"postgresql", "create_replica_method",       HERITAGE_OF_BACKUP, OLD_SOURCE},
+    {"postgresql", "custom_conf",                 HERITAGE_OF_BACKUP, OLD_PLACE},
+    {"postgresql", "config_base_name",            HERITAGE_OF_BACKUP, OLD_PLACE},
+    {"postgresql", "bin_dir",                     HERITAGE_OF_BACKUP, OLD_PLACE},
+    {"postgresql", "callbacks",                   HERITAGE_IS_COPY,   OLD_PROGRAMS},
+    {"postgresql", "pre_promote",                 HERITAGE_IS_COPY,   OLD_PROGRAMS},
+    {"postgresql", "before_stop",                 HERITAGE_IS_COPY,   OLD_PROGRAMS},
+  /* clang-format on */
+};
 
-static void remove_keys(struct node *map, const char *names)
+static void leave_out(struct node *map, const char *key, const char *why)
 {
-    for (struct node *at = map == NULL || map->kind != NODE_MAP ? NULL : map->first, *next;
-         at != NULL; at = next) {
-        next = at->next;
-        if (is_among(at->key, names)) {
-            (void)printf("The setting %s is left out. `edit-config` can set it again.\n", at->key);
-            tree_detach(at);
-        }
+    if (map != NULL && map->kind == NODE_MAP && tree_remove(map, key)) {
+        (void)printf("- The setting %s is left out, because %s.\n", key, why);
     }
 }
 
-static bool takes_most_memory(const char *buffers)
+/* The name may have a path or quotes. */
+static bool runs_jobs(const char *library)
 {
-    const int64_t half = (int64_t)(size_own().memory_bytes / 2);
-    int64_t size = 0;
-
-    return value_count(buffers, &size) ? size > half / PAGE_BYTES
-                                       : value_bytes(buffers, &size) && size > half;
-}
-
-/* NULL if the parameter stays. */
-static const char *why_left_out(struct tree *tree, const char *name, const char *value)
-{
-    const char *first = tree_text_n(tree, value, strcspn(value, ","));
-
-    if (pgparams_is_daemons(name) ||
-        is_among(
-            name,
-            " archive_mode archive_command archive_library synchronized_standby_slots ssl "
-            "ssl_cert_file ssl_key_file ssl_ca_file ssl_crl_file ssl_crl_dir ssl_dh_params_file "
-            "ssl_passphrase_command external_pid_file stats_temp_directory ")) {
-        return "belongs to the old cluster";
-    }
-    if (is_among(name, " log_directory unix_socket_directories ") && value[0] == '/' &&
-        first != NULL && !file_is_writable(first)) {
-        return "names a directory that PostgreSQL cannot write to here";
-    }
-    if ((is_among(name, " huge_pages ") && is_among(value, " on true yes 1 ")) ||
-        (is_among(name, " shared_buffers ") && takes_most_memory(value))) {
-        return "was chosen for the memory of the old machines";
-    }
-    return NULL;
+    return strstr(library, "pg_cron") != NULL || strstr(library, "pg_partman_bgw") != NULL ||
+           strstr(library, "pglogical") != NULL;
 }
 
 /* Jobs would act on other systems a second time. */
-static void stop_jobs(struct tree *tree, struct node *parameters, const struct node *libraries)
+static void stop_jobs(struct ctl *ctl, struct node *parameters, const struct node *libraries)
 {
-    char bytes[4096];
     struct text kept;
 
-    text_init(&kept, bytes, sizeof bytes);
+    text_init(&kept, ctl->text.data, ctl->text.size);
     for (const char *at = libraries->text; *at != '\0'; at += *at == ',') {
-        const char *name = tree_text_n(tree, at, strcspn(at, ","));
+        const char *name = tree_text_n(&ctl->tree, at, strcspn(at, ","));
 
         at += strcspn(at, ",");
         if (name == NULL) {
-            return;
+            return; /* The caller finds the tree full. */
         }
-        if (strstr(name, "pg_cron") != NULL || strstr(name, "pg_partman_bgw") != NULL ||
-            strstr(name, "pglogical") != NULL) {
+        if (runs_jobs(name)) {
             (void)printf(
                 "The jobs of %s are off. To turn them on, add it to shared_preload_libraries.\n",
                 name + strspn(name, " "));
@@ -89,51 +76,46 @@ static void stop_jobs(struct tree *tree, struct node *parameters, const struct n
             text_addf(&kept, "%s%s", kept.length == 0 ? "" : ",", name);
         }
     }
-    tree_put(tree, parameters, libraries->key, tree_string(tree, bytes));
-    if (strstr(bytes, "timescaledb") != NULL) {
+    tree_put(&ctl->tree, parameters, libraries->key, tree_string(&ctl->tree, kept.data));
+    if (strstr(kept.data, "timescaledb") != NULL) {
         (void)printf("The jobs of timescaledb are off. To turn them on, raise " TIMESCALE_WORKERS
                      ".\n");
-        tree_put(tree, parameters, TIMESCALE_WORKERS, tree_string(tree, "0"));
+        ctl_put_text(ctl, parameters, TIMESCALE_WORKERS, "0");
     }
 }
 
-void heritage_clean_parameters(struct tree *tree, struct node *parameters, bool is_copy)
+void heritage_clean_parameters(struct ctl *ctl, struct node *parameters, unsigned facts)
 {
     const struct node *libraries = tree_child_nocase(parameters, "shared_preload_libraries");
 
     for (struct node *at = parameters->first, *next; at != NULL; at = next) {
-        const char *why = node_text(at) == NULL ? NULL : why_left_out(tree, at->key, at->text);
-
         next = at->next;
-        if (why != NULL) {
-            (void)printf("The parameter %s is left out, because it %s.\n", at->key, why);
+        if (node_text(at) != NULL && !heritage_keeps(at->key, at->text, facts)) {
             tree_detach(at);
         }
     }
-    remove_keys(is_copy ? parameters : NULL, " " TIMESCALE_WORKERS " ");
-    if (is_copy && node_text(libraries) != NULL) {
-        stop_jobs(tree, parameters, libraries);
+    if ((facts & HERITAGE_IS_COPY) != 0 && node_text(libraries) != NULL) {
+        stop_jobs(ctl, parameters, libraries);
     }
 }
 
-void heritage_clean(struct tree *tree, struct node *config, bool is_copy)
+void heritage_clean(struct ctl *ctl, struct node *config, unsigned facts)
 {
     struct node *postgresql = tree_child_mutable(config, "postgresql");
 
     (void)tree_remove(config, CLUSTER_NOTE_KEY);
-    remove_keys(config, " pause standby_cluster ");
-    remove_keys(
-        postgresql, " recovery_conf create_replica_methods create_replica_method custom_conf "
-                    "config_base_name bin_dir ");
-    if (is_copy) {
-        remove_keys(
-            config, " " BACKUP_SECTION " slots permanent_slots permanent_replication_slots ");
-        remove_keys(postgresql, " callbacks pre_promote before_stop ");
+    for (size_t i = 0; i < ARRAY_SIZE(left_settings); i++) {
+        const struct left_setting *row = &left_settings[i];
+        struct node *map = row->section == NULL ? config : tree_child_mutable(config, row->section);
+
+        if ((row->facts & facts) != 0) {
+            leave_out(map, row->key, row->why);
+        }
     }
     for (struct node *at = postgresql == NULL ? NULL : postgresql->first; at != NULL;
          at = at->next) {
         if (at->key != NULL && at->kind == NODE_MAP && text_starts_with(at->key, "parameters")) {
-            heritage_clean_parameters(tree, at, is_copy);
+            heritage_clean_parameters(ctl, at, facts);
         }
     }
 }
@@ -160,13 +142,50 @@ static enum status let_nodes_in(
     return STATUS_OK;
 }
 
+static void leave_mode_out(struct node *config, const char *why)
+{
+    leave_out(config, "synchronous_mode", why);
+    leave_out(config, "synchronous_mode_strict", why);
+    leave_out(config, "synchronous_node_count", why);
+    leave_out(config, "manage_synchronized_standby_slots", why);
+}
+
+static void yield_to_options(
+    struct node *config, const struct choice *choice, const struct plan *plan)
+{
+    struct node *schedule = tree_child_mutable(config, BACKUP_SECTION);
+
+    if (schedule != NULL && schedule->kind == NODE_MAP) {
+        (void)tree_remove(schedule, "stanza");
+        (void)tree_remove(schedule, "directory");
+        (void)tree_remove(schedule, "require_mark");
+    }
+    if (choice->mode != NULL) {
+        leave_mode_out(config, "--mode takes its place");
+    } else if (plan->node_count == 1) {
+        leave_mode_out(config, "a single node has no replica to wait for");
+    }
+    if (plan->nodes[0].site[0] == '\0') {
+        leave_out(config, "synchronous_cross_site", "the new nodes have no sites");
+    }
+    if (choice->ttl != NULL) {
+        (void)tree_remove(config, "ttl");
+    }
+    if (choice->tunes) {
+        (void)tree_remove(config, TUNING_KEY);
+    }
+}
+
 enum status heritage_merge(
     struct tree *tree, struct node *config, const struct choice *choice, const struct plan *plan,
     struct node *dcs, struct err *err)
 {
     const struct node *postgresql = tree_get(config, "postgresql");
-    struct node *schedule = tree_child_mutable(config, BACKUP_SECTION);
 
+    if (heritage_check_lines(tree_get(config, "postgresql.pg_hba"), err) != STATUS_OK ||
+        heritage_check_lines(tree_get(config, "postgresql.pg_ident"), err) != STATUS_OK) {
+        return err->status;
+    }
     for (struct node *at = postgresql == NULL ? NULL : postgresql->first, *next; at != NULL;
          at = next) {
         next = at->next;
@@ -175,23 +194,7 @@ enum status heritage_merge(
             return err->status;
         }
     }
-    if (schedule != NULL && schedule->kind == NODE_MAP) {
-        (void)tree_remove(schedule, "stanza");
-        (void)tree_remove(schedule, "directory");
-        (void)tree_remove(schedule, "require_mark");
-    }
-    if (choice->mode != NULL || plan->node_count == 1) {
-        remove_keys(
-            config, " synchronous_mode synchronous_mode_strict synchronous_node_count "
-                    "manage_synchronized_standby_slots ");
-    }
-    remove_keys(plan->nodes[0].site[0] == '\0' ? config : NULL, " synchronous_cross_site ");
-    if (choice->ttl != NULL) {
-        (void)tree_remove(config, "ttl");
-    }
-    if (choice->tunes) {
-        (void)tree_remove(config, TUNING_KEY);
-    }
+    yield_to_options(config, choice, plan);
     (void)tree_merge(tree, dcs, config);
     return tree_full(tree) ? ERR(err, FULL, "the configuration is too large") : STATUS_OK;
 }

@@ -1,6 +1,5 @@
 #include "cli/setup/heritage_sys.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,156 +8,100 @@
 
 #include "base/file_sys.h"
 #include "cli/kit/dirs_sys.h"
-#include "cli/kit/server_sys.h"
+#include "cli/setup/heritage_lines.h"
 #include "conf/load_sys.h"
 #include "conf/pgparams.h"
 #include "conf/tree_json.h"
+#include "conf/value.h"
 #include "pgctl/format/settings.h"
 
-#define DEPTH_MAX 10 /* As in PostgreSQL. */
-#define BLANKS    " \t\r"
-
-struct reader {
-    struct ctl *ctl;
-    struct node *parameters;
-    uint32_t depth;
-};
-
-/* Takes a line apart. `line` becomes its name, and the result is its value; NULL: it sets nothing.
- */
-static const char *split(struct ctl *ctl, char *line)
-{
-    char *end = line + strcspn(line, BLANKS "='#");
-    const char *value = end + strspn(end, BLANKS "=");
-    struct text text = ctl->text;
-
-    if (end == line || settings_is_closed(line)) {
-        return NULL;
-    }
-    text_addf(&text, "x = %s", value);
-    value = *value == '\'' ? tree_text(&ctl->tree, text.data)
-                           : tree_text_n(&ctl->tree, value, strcspn(value, BLANKS "#"));
-    *end = '\0';
-    text_init(&text, text.data, text.size);
-    return value != NULL && settings_get(value, "x", &text) ? tree_text(&ctl->tree, text.data)
-                                                            : value;
-}
-
-/* NOLINTBEGIN(misc-no-recursion): files include files, down to DEPTH_MAX. */
-static enum status read_file(struct reader reader, const char *path, struct err *err);
-
-static enum status include(
-    struct reader reader, const char *from, const char *name, struct err *err)
-{
-    char path[DIRS_PATH_SIZE];
-    char file[2 * DIRS_PATH_SIZE];
-    struct dirent **entries = NULL;
-    enum status status = STATUS_OK;
-    int count;
-
-    text_print(
-        path, sizeof path, "%.*s%s", name[0] == '/' ? 0 : (int)(strrchr(from, '/') - from + 1),
-        from, name);
-    if (++reader.depth > DEPTH_MAX || !dirs_lies_in(path, ".")) {
-        (void)printf("Warning: the backup lacks \"%s\", so its parameters are left out.\n", name);
-        return STATUS_OK;
-    }
-    count = scandir(path, &entries, NULL, alphasort);
-    for (int i = 0; i < count; i++) {
-        text_print(file, sizeof file, "%s/%s", path, entries[i]->d_name);
-        if (status == STATUS_OK && entries[i]->d_name[0] != '.' && text_ends_with(file, ".conf")) {
-            status = read_file(reader, file, err);
-        }
-        free(entries[i]);
-    }
-    free(entries);
-    return count < 0 ? read_file(reader, path, err) : status;
-}
+#define MAIN_FILE "./postgresql.conf"
+#define AUTO_FILE "./postgresql.auto.conf"
+#define BASE_FILE "./postgresql.base.conf"
+#define KEPT      ".before-setup"
 
 /* A generated file mixes a node's own parameters with those of its daemon. Only those count without
  * which the data may not open. */
-static enum status read_file(struct reader reader, const char *path, struct err *err)
+static bool is_needed_by_data(const char *name)
 {
-    struct tree *tree = &reader.ctl->tree;
-    char *text = NULL;
-    enum status status =
-        file_exists(path) ? file_read_alloc(path, CONF_FILE_BYTES, &text, NULL, err) : STATUS_OK;
-    const bool is_generated = text != NULL && settings_is_generated(text);
-
-    for (char *rest = text; rest != NULL && status == STATUS_OK;) {
-        char *line = strsep(&rest, "\n");
-        char *name = line + strspn(line, BLANKS);
-        const char *value = split(reader.ctl, name);
-
-        for (char *at = name; *at != '\0'; at++) {
-            *at = (char)tolower((unsigned char)*at);
-        }
-        if (value != NULL && text_starts_with(name, "include") && strchr(name, '.') == NULL) {
-            status = include(reader, path, value, err);
-        } else if (
-            value != NULL && (!is_generated || pgparams_is_shared(name) ||
-                              text_equal(name, "shared_preload_libraries"))) {
-            tree_put(tree, reader.parameters, name, tree_string(tree, value));
-        }
-    }
-    free(text);
-    return status;
+    return pgparams_is_shared(name) || text_equal(name, "shared_preload_libraries");
 }
-/* NOLINTEND(misc-no-recursion) */
+
+static enum status read_parameters(
+    const struct heritage *heritage, const char *path, struct pgconf *conf, struct err *err)
+{
+    *conf = (struct pgconf){
+        .tree = &heritage->ctl->tree, .within = ".", .takes_generated = is_needed_by_data};
+    if (text_equal(path, MAIN_FILE) && !file_exists(path)) {
+        return heritage_add_defaults(heritage->recovery, heritage->locale, conf, err);
+    }
+    if (pgconf_read(conf, path, err) != STATUS_OK) {
+        return err->status;
+    }
+    for (const struct node *at = conf->missing->first; at != NULL; at = at->next) {
+        (void)printf(
+            "Warning: the backup lacks \"%s\", so its parameters are left out.\n", at->text);
+    }
+    return STATUS_OK;
+}
+
+/* The daemon's log_line_prefix would win over the one that a single server had in its file. */
+static void share_prefix(struct ctl *ctl, const struct pgconf *conf, struct node *shared)
+{
+    const char *prefix = node_text(tree_child(conf->parameters, "log_line_prefix"));
+
+    if (prefix != NULL && !conf->has_generated && heritage_is_utf8(ctl, prefix)) {
+        ctl_put_text(ctl, shared, "log_line_prefix", prefix);
+    }
+}
 
 /* Parameters that count only in the cluster's configuration move to `shared`. */
 static enum status rewrite(
-    struct ctl *ctl, const char *path, bool is_copy, struct node *shared, struct err *err)
+    const struct heritage *heritage, const char *path, struct node *shared, struct err *err)
 {
-    const struct reader reader = {.ctl = ctl, .parameters = tree_map(&ctl->tree)};
-    char kept[DIRS_PATH_SIZE];
+    struct ctl *ctl = heritage->ctl;
     struct text text = ctl->text;
+    struct pgconf conf;
 
-    text_print(kept, sizeof kept, "%s.before-setup", path);
-    if (reader.parameters == NULL || shared == NULL) {
-        return ERR(err, FULL, "out of memory");
-    }
-    if (read_file(reader, path, err) != STATUS_OK || file_rename(path, kept, err) != STATUS_OK) {
+    if (read_parameters(heritage, path, &conf, err) != STATUS_OK ||
+        file_rename(path, DIRS_PATH("%s" KEPT, path), err) != STATUS_OK) {
         return err->status;
     }
-    heritage_clean_parameters(&ctl->tree, reader.parameters, is_copy);
-    for (const struct node *at = reader.parameters->first; at != NULL; at = at->next) {
+    heritage_clean_parameters(ctl, conf.parameters, heritage->facts);
+    share_prefix(ctl, &conf, shared);
+    for (const struct node *at = conf.parameters->first; at != NULL; at = at->next) {
         if (pgparams_is_shared(at->key)) {
             ctl_put_text(ctl, shared, at->key, at->text);
         } else {
             settings_add(&text, at->key, at->text);
         }
     }
+    if (text_overflowed(&text)) {
+        return ERR(err, FULL, "the parameters of \"%s\" have more than %zu bytes", path, text.size);
+    }
     return file_replace(path, text.data, text.length, 0600, err);
 }
 
-/* The lines of pg_hba.conf or pg_ident.conf. */
+/* `key` is pg_hba or pg_ident. */
 static enum status read_lines(
-    struct tree *tree, const char *key, struct node *postgresql, struct err *err)
+    const struct heritage *heritage, const char *key, struct node *postgresql, struct err *err)
 {
-    struct node *lines = tree_list(tree);
-    char path[32];
+    const char *file = DIRS_PATH("%s.conf", key);
+    struct node *lines;
     char *text = NULL;
 
-    text_print(path, sizeof path, "%s.conf", key);
-    if (!file_exists(path)) {
-        (void)printf("The backup has no %s.\n", path);
-        return file_replace(path, "", 0, 0600, err);
+    if (!file_exists(file)) {
+        (void)printf("The backup has no %s.\n", file);
+        return file_replace(file, "", 0, 0600, err);
     }
-    if (file_read_alloc(path, CONF_FILE_BYTES, &text, NULL, err) != STATUS_OK) {
+    if (file_read_alloc(file, PGCONF_FILE_BYTES, &text, NULL, err) != STATUS_OK) {
         return err->status;
     }
-    for (char *at = strstr(text, "\\\n"); at != NULL; at = strstr(at, "\\\n")) {
-        memmove(at, at + 2, strlen(at + 2) + 1);
-    }
-    for (char *rest = text; rest != NULL && lines != NULL;) {
-        const char *line = strsep(&rest, "\r\n");
-
-        line += strspn(line, BLANKS);
-        tree_append(lines, *line == '\0' || *line == '#' ? NULL : tree_string(tree, line));
-    }
+    lines = heritage_read_lines(heritage->ctl, file, text, heritage->recovery->plan.major);
     free(text);
-    tree_put(tree, postgresql, key, lines == NULL || lines->count == 0 ? NULL : lines);
+    if (lines != NULL && lines->count > 0) {
+        tree_put(&heritage->ctl->tree, postgresql, key, lines);
+    }
     return STATUS_OK;
 }
 
@@ -170,7 +113,9 @@ static enum status add_stored(struct tree *tree, struct node *config, struct err
     size_t length = 0;
     enum status status = file_read_alloc(HERITAGE_FILE, CONF_FILE_BYTES, &text, &length, err);
 
-    status = status != STATUS_OK ? status : tree_json_parse(tree, text, length, &stored, err);
+    if (status == STATUS_OK) {
+        status = tree_json_parse(tree, text, length, &stored, err);
+    }
     free(text);
     if (status == STATUS_OK && stored->kind == NODE_MAP) {
         (void)tree_merge(tree, config, stored);
@@ -186,8 +131,7 @@ static enum status add_stored(struct tree *tree, struct node *config, struct err
  * No copy stays, because a daemon would put it in the place of a missing file. */
 static enum status take_copies(struct err *err)
 {
-    static const char *const files[] = {
-        "./postgresql.conf", "./postgresql.base.conf", "./pg_hba.conf", "./pg_ident.conf"};
+    static const char *const files[] = {MAIN_FILE, BASE_FILE, "./pg_hba.conf", "./pg_ident.conf"};
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < ARRAY_SIZE(files) && status == STATUS_OK; i++) {
@@ -198,44 +142,68 @@ static enum status take_copies(struct err *err)
     return status;
 }
 
-enum status heritage_take(struct ctl *ctl, const struct plan *plan, bool is_copy, struct err *err)
+static enum status store(struct ctl *ctl, const struct node *config, struct err *err)
 {
-    struct tree *tree = &ctl->tree;
-    struct node *config = tree_map(tree);
-    struct node *shared = tree_map(tree);
     struct text text = ctl->text;
-    struct controldata control;
-    char count[12];
 
-    tree_put_path(tree, config, "postgresql.parameters", shared);
-    if (chdir(plan->data_dir) != 0) {
-        return ERR(err, IO, "could not enter \"%s\": %s", plan->data_dir, strerror(errno));
+    if (tree_full(&ctl->tree)) {
+        return ERR(err, FULL, "the configuration is too large");
     }
-    if (server_read_control(plan->bin_dir, plan->data_dir, &control, err) != STATUS_OK ||
-        take_copies(err) != STATUS_OK) {
+    if (tree_json_print(config, 2, &text, err) != STATUS_OK) {
         return err->status;
     }
-    if (!file_exists("postgresql.conf")) {
-        (void)printf(
-            "Warning: the backup has no postgresql.conf, so its parameters are left out.\n");
-        text_print(count, sizeof count, "%u", (unsigned)control.max_prepared_transactions);
-        ctl_put_text(ctl, shared, "max_prepared_transactions", count);
+    return file_replace(HERITAGE_FILE, text.data, text.length, 0600, err);
+}
+
+enum status heritage_take(const struct heritage *heritage, struct err *err)
+{
+    const char *dir = heritage->recovery->dir;
+    struct tree *tree = &heritage->ctl->tree;
+    struct node *config = tree_map(tree);
+    struct node *shared = tree_map(tree);
+
+    tree_put_path(tree, config, "postgresql.parameters", shared);
+    if (tree_full(tree)) {
+        return ERR(err, FULL, "out of memory");
     }
-    if (rewrite(ctl, "./postgresql.conf", is_copy, shared, err) != STATUS_OK ||
-        rewrite(ctl, "./postgresql.auto.conf", is_copy, shared, err) != STATUS_OK ||
-        file_rename("./postgresql.base.conf", "./postgresql.base.conf.before-setup", err) !=
-            STATUS_OK ||
+    if (chdir(dir) != 0) {
+        return ERR(err, IO, "could not enter \"%s\": %s", dir, strerror(errno));
+    }
+    if (take_copies(err) != STATUS_OK || rewrite(heritage, MAIN_FILE, shared, err) != STATUS_OK ||
+        rewrite(heritage, AUTO_FILE, shared, err) != STATUS_OK ||
+        file_rename(BASE_FILE, BASE_FILE KEPT, err) != STATUS_OK ||
         file_remove("./" PRODUCT_NAME ".store", err) != STATUS_OK ||
-        read_lines(tree, "pg_hba", shared->parent, err) != STATUS_OK ||
-        read_lines(tree, "pg_ident", shared->parent, err) != STATUS_OK ||
+        read_lines(heritage, "pg_hba", shared->parent, err) != STATUS_OK ||
+        read_lines(heritage, "pg_ident", shared->parent, err) != STATUS_OK ||
         add_stored(tree, config, err) != STATUS_OK) {
         return err->status;
     }
-    heritage_clean(tree, config, is_copy);
-    if (tree_full(tree)) {
-        return ERR(err, FULL, "the configuration is too large");
+    if (tree_get(config, "postgresql.pg_hba") == NULL) {
+        (void)printf("Warning: the backup does not tell who may log in. As in a new cluster, each "
+                     "role may do so with its\npassword, from the networks of the nodes. "
+                     "`edit-config` changes postgresql.pg_hba.\n");
     }
-    return tree_json_print(config, 2, &text, err) == STATUS_OK
-               ? file_replace(HERITAGE_FILE, text.data, text.length, 0600, err)
-               : err->status;
+    heritage_clean(heritage->ctl, config, heritage->facts);
+    return store(heritage->ctl, config, err);
+}
+
+enum status heritage_read_port(struct tree *tree, uint16_t *port, struct err *err)
+{
+    struct pgconf conf = {.tree = tree, .within = "."};
+    const char *value;
+    int64_t number = 0;
+
+    *port = 0;
+    /* A daemon also gives its port on the command line, where it wins over ALTER SYSTEM. */
+    if (pgconf_read(&conf, MAIN_FILE KEPT, err) != STATUS_OK ||
+        (!conf.has_generated && pgconf_read(&conf, AUTO_FILE KEPT, err) != STATUS_OK)) {
+        return err->status;
+    }
+    value = node_text(tree_child(conf.parameters, "port"));
+    if (value == NULL && file_exists(MAIN_FILE KEPT) && conf.missing->count == 0) {
+        *port = HERITAGE_USUAL_PORT;
+    } else if (value != NULL && value_count(value, &number) && number > 0 && number <= UINT16_MAX) {
+        *port = (uint16_t)number;
+    }
+    return STATUS_OK;
 }

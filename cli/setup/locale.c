@@ -1,32 +1,72 @@
 #include "cli/setup/locale.h"
 
+#include <stdio.h>
 #include <string.h>
 
-#include "cli/kit/run_sys.h"
+#include "cli/kit/unit_sys.h"
+#include "cli/member.h"
 #include "cli/setup/server.h"
 #include "pgctl/os/programs_sys.h"
 
+/* A map of the service's variables; NULL if systemd does not tell them. */
+static const struct node *read_variables(struct ctl *ctl)
+{
+    struct node *variables = tree_map(&ctl->tree);
+    struct text words = ctl->text;
+
+    if (!unit_add_variables(&words)) {
+        return NULL;
+    }
+    for (char *rest = words.data; rest != NULL;) {
+        char *value = strsep(&rest, " \n");
+        const char *name = strsep(&value, "=");
+
+        if (value != NULL) {
+            ctl_put_text(ctl, variables, name, value);
+        }
+    }
+    return variables;
+}
+
+/* An installer often adds the country's LC_TIME or LC_MONETARY, which other machines lack. So a
+ * variable for one category counts only if none names the locale as a whole. */
+static const char *find_name(const struct node *variables)
+{
+    static const char *const order[] = {"LC_ALL", "LANG", "LC_COLLATE", "LC_CTYPE"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(order); i++) {
+        const char *name = member_field(variables, order[i]);
+
+        if (name[0] != '\0') {
+            return name;
+        }
+    }
+    return "C";
+}
+
 void locale_choose(struct ctl *ctl, struct node *root)
 {
-    /* `locale` applies the order of the variables, and puts quotes around what it has derived. */
-    static const char script[] =
-        "v=$(systemctl show-environment); [ -n \"$v\" ]; set -f;"
-        "[ -z \"$(systemctl show -p EnvironmentFiles --value $0)\" ];"
-        "env -i $(printf '%s\\n' $v $(systemctl show -p Environment --value $0) |"
-        " grep -E '^(LANG|LC_[A-Z]+)=') locale 2>/dev/null | tr -d '\"' |"
-        " sed -nE 's/^LC_(COLLATE|CTYPE|MESSAGES|MONETARY|NUMERIC|TIME)=/lc-\\L\\1 /p'";
-    const char *const argv[] = {"/bin/sh", "-ec", script, PRODUCT_NAME, NULL};
-    char output[1024];
-    char *rest = output;
-    const bool is_told = run_program(argv, output, sizeof output) == 0;
+    /* The `join` of release 0.5.0 checks these options, but not --locale. */
+    static const char *const options[] = {"lc-collate",  "lc-ctype",   "lc-messages",
+                                          "lc-monetary", "lc-numeric", "lc-time"};
+    const struct node *variables = read_variables(ctl);
+    struct node *initdb = tree_child_mutable(tree_child_mutable(root, "bootstrap"), "initdb");
+    const char *name;
 
-    while (is_told && rest != NULL && text_starts_with(rest, "lc-")) {
-        const char *key = strtok_r(rest, " ", &rest);
-        const char *name = strtok_r(NULL, "\n", &rest);
+    if (variables == NULL) {
+        return;
+    }
+    name = find_name(variables);
+    if (!programs_know_locale(name)) {
+        (void)printf("This machine names the locale %s, which is not installed.\n", name);
+        name = "C";
+    }
+    (void)printf("The database gets the locale %s.\n", name);
+    for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
         struct node *option = tree_map(&ctl->tree);
 
-        ctl_put_text(ctl, option, key, name != NULL && programs_know_locale(name) ? name : "C");
-        tree_append(tree_child_mutable(tree_child_mutable(root, "bootstrap"), "initdb"), option);
+        ctl_put_text(ctl, option, options[i], name);
+        tree_append(initdb, option);
     }
 }
 

@@ -7,7 +7,8 @@
 
 #include "cli/ctl.h"
 
-/* Puts the locale that systemd gives the service into bootstrap.initdb, if systemd tells it. */
+/* Puts the locale that systemd gives the service into bootstrap.initdb, for all categories, and
+ * prints it. Nothing happens if systemd does not tell it. */
 void locale_choose(struct ctl *ctl, struct node *root);
 
 /* Fails with a remedy if this machine lacks a locale of bootstrap.initdb. Returns an exit status.

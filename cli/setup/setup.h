@@ -3,7 +3,7 @@
  * data.
  *
  * A source puts these data into the data directory, with the cluster's configuration beside them.
- * Only that step differs between sources. All functions return exit statuses.
+ * Only that step differs between sources. An int that a function returns is an exit status.
  */
 #ifndef PGBATON_CLI_SETUP_SETUP_H
 #define PGBATON_CLI_SETUP_SETUP_H
@@ -38,6 +38,9 @@ bool source_is_due(const struct setup *job);
 /* A worker brings the data, and writes the settings. */
 int source_bring(struct setup *job);
 
+/* For --check: makes the settings of the data that a trial has brought, and writes nothing. */
+int source_try_settings(struct setup *job);
+
 /* Asks, and removes the data of an unfinished run. */
 int source_undo(struct setup *job);
 
@@ -58,5 +61,13 @@ int from_backup_take_stanza(struct setup *job);
 /* The step that brings the data, and its undoing. `argument` is the job. */
 int from_backup_fetch(void *argument);
 int from_backup_discard(void *argument);
+
+/* --- from_backup_port.c --- */
+
+/* Says before the question how the port will be chosen. */
+void from_backup_announce_port(const struct setup *job);
+
+/* Once the data are there: gives the plan and the settings the old port, or says why not. */
+MUST_CHECK enum status from_backup_choose_port(struct setup *job, struct err *err);
 
 #endif

@@ -28,6 +28,33 @@ static enum status read_config(const struct setup *job, struct node **config, st
                                        : ERR(err, INVALID, "the configuration is no map");
 }
 
+/* Puts what came with the data into job->root. */
+static enum status inherit(struct setup *job, struct err *err)
+{
+    struct node *dcs = tree_child_mutable(tree_child_mutable(job->root, "bootstrap"), "dcs");
+    struct node *config = NULL;
+
+    if (read_config(job, &config, err) != STATUS_OK ||
+        heritage_merge(&job->ctl->tree, config, &job->choice, &job->plan, dcs, err) != STATUS_OK) {
+        return err->status;
+    }
+    return from_backup_choose_port(job, err);
+}
+
+int source_try_settings(struct setup *job)
+{
+    struct err err;
+
+    if (inherit(job, &err) != STATUS_OK ||
+        settle_check_settings(job->ctl, job->root, &err) != STATUS_OK) {
+        return ctl_error(
+            "%s. Without --check the command stops there too, and keeps the data while you "
+            "correct that",
+            err.text);
+    }
+    return CTL_OK;
+}
+
 static int write_settings(void *argument)
 {
     static const char refusal[] =
@@ -35,16 +62,12 @@ static int write_settings(void *argument)
     struct setup *job = argument;
     struct tree *tree = &job->ctl->tree;
     struct node *bootstrap = tree_child_mutable(job->root, "bootstrap");
-    struct node *config = NULL;
     struct err err;
 
     (void)tree_remove(bootstrap, "initdb");
     ctl_put_text(job->ctl, bootstrap, "method", SETUP_METHOD);
     tree_put_path(tree, bootstrap, SETUP_METHOD ".command", tree_string(tree, refusal));
-    if (read_config(job, &config, &err) != STATUS_OK ||
-        heritage_merge(
-            tree, config, &job->choice, &job->plan, tree_child_mutable(bootstrap, "dcs"), &err) !=
-            STATUS_OK ||
+    if (inherit(job, &err) != STATUS_OK ||
         settle_write(job->ctl, job->root, NULL, SETTLE_BESIDE, &err) != STATUS_OK) {
         return ctl_error(
             "%s. The data stay, and their configuration is in %s/" HERITAGE_FILE

@@ -185,6 +185,16 @@ static enum status check_machine(const struct conf *conf, bool must_be_empty, st
     return must_be_empty ? check_left(conf, err) : STATUS_OK;
 }
 
+static enum status find_error(const struct problems *problems, const char *path, struct err *err)
+{
+    for (uint32_t i = 0; i < problems->count; i++) {
+        if (problems->items[i].is_error) {
+            return ERR(err, INVALID, "%s", without_place(problems->items[i].text, path));
+        }
+    }
+    return STATUS_OK;
+}
+
 static enum status check_file(const char *path, bool is_alone, struct err *err)
 {
     struct problems problems;
@@ -198,10 +208,8 @@ static enum status check_file(const char *path, bool is_alone, struct err *err)
         status = is_alone ? check_machine(&file.conf, true, err) : STATUS_OK;
         conf_unload(&file);
     }
-    for (uint32_t i = 0; i < problems.count; i++) {
-        if (problems.items[i].is_error) {
-            return ERR(err, INVALID, "%s", without_place(problems.items[i].text, path));
-        }
+    if (find_error(&problems, path, err) != STATUS_OK) {
+        return err->status;
     }
     return status;
 }
@@ -265,6 +273,24 @@ enum status settle_check(struct ctl *ctl, struct node *root, bool must_be_empty,
     return conf.postgresql.data_dir == NULL
                ? ERR(err, INVALID, "--data-dir: give a path that begins with /")
                : check_machine(&conf, must_be_empty, err);
+}
+
+enum status settle_check_settings(struct ctl *ctl, const struct node *root, struct err *err)
+{
+    static struct problems problems;
+    static struct conf_file file;
+    struct text variable = ctl->text;
+    const char *const environment[] = {variable.data, NULL};
+
+    text_add(&variable, "PGBATON_CONFIGURATION=");
+    if (tree_yaml_print(root, &variable, err) != STATUS_OK) {
+        return err->status;
+    }
+    problems_init(&problems);
+    if (conf_load(&file, NULL, environment, CONF_CHECK_STRICT, &problems) == STATUS_OK) {
+        conf_unload(&file);
+    }
+    return find_error(&problems, "", err);
 }
 
 enum status settle_make_dirs(const struct ctl *ctl, const struct node *root, struct err *err)

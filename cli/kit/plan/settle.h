@@ -49,8 +49,12 @@ MUST_CHECK enum status settle_write(
     struct ctl *ctl, const struct node *root, const char *text, enum settle_place place,
     struct err *err);
 
-/* Two parts of that, for work that comes before the settings. The first one changes nothing, and
- * checks the ports, and with `must_be_empty` the directories. */
+/* Judges the settings as settle_write() does, but writes no file. */
+MUST_CHECK enum status settle_check_settings(
+    struct ctl *ctl, const struct node *root, struct err *err);
+
+/* Two parts of settle_write(), for work that comes before the settings. The first one changes
+ * nothing, and checks the ports, and with `must_be_empty` the directories. */
 MUST_CHECK enum status settle_check(
     struct ctl *ctl, struct node *root, bool must_be_empty, struct err *err);
 MUST_CHECK enum status settle_make_dirs(

@@ -16,8 +16,7 @@ DATA = "/var/lib/postgresql/15/ha"
 GERMAN = ("cp -r /usr/lib/locale /var/lib; cd /var/lib/locale; cp -r C.utf8 de_DE.utf8;"
           " mount --bind . /usr/lib/locale")
 ENVIRONMENT = """
-[ "$1" != show-environment ] || echo LANG=de_DE.utf8 LC_TIME=xx_XX LC_NUMERIC=de_DE.utf8
-[ "$3" != Environment ] || echo LC_NUMERIC=C.utf8
+[ "$1" != show-environment ] || echo LANG=de_DE.utf8 LC_TIME=de_AT.utf8
 """
 
 
@@ -26,7 +25,7 @@ def make_cluster():
     with one_server.machines("n1", "n2", "n3") as machines:
         with (machines[0].programs / "systemctl").open("a") as script:
             script.write(ENVIRONMENT)
-        succeed(machines[0], GERMAN)
+        succeed(machines[0], f"{GERMAN}; cp -r C.utf8 de_AT.utf8")
         setup, code = begin(machines[0], SETUP)
         for machine in machines[1:]:
             assert "locale de_DE.utf8 of the first node" in refuse(machine, JOIN, code)
@@ -37,7 +36,7 @@ def make_cluster():
 
 def test_the_database_has_the_locale_of_the_first_machine(cluster):
     found = sql(cluster[0], "SHOW lc_collate; SHOW lc_time; SHOW lc_numeric", "postgres")
-    assert found.split() == ["de_DE.utf8", "C", "C.utf8"]
+    assert found.split() == ["de_DE.utf8"] * 3
 
 
 def test_the_others_hear_that_a_node_has_another_database(cluster):
