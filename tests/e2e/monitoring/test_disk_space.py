@@ -39,8 +39,8 @@ def test_long_statements_cost_the_daemon_no_temporary_files(lab):
         for _ in range(8):
             session = stack.enter_context(contextlib.closing(lab.connect("n1")))
             session.cursor().execute("SELECT 1 -- " + "x" * 1000000)
-        lab.wait_while(lambda: lab.sql("n1", "SELECT sum(temp_files) FROM pg_stat_database") == [(0,)],
-                       5, "no temporary file")
+        files = "SELECT sum(temp_files) FROM pg_stat_database"
+        lab.wait_while(lambda: lab.sql("n1", files) == [(0,)], 5, "no temporary file")
 
 
 def test_a_full_disk_takes_no_setting_back(lab):

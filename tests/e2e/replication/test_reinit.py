@@ -111,7 +111,7 @@ def test_the_old_files_go_before_the_disk_is_full_and_the_clone_goes_on():
             assert list(node.home.glob("*pgbaton-old"))
             # This stands for the WAL that a busy primary sends during the clone.
             (node.home / "ballast").write_bytes(bytes(shutil.disk_usage(node.home).free - 35 * MB))
-            lab.wait_for(lambda: not list(node.home.glob("*pgbaton-old")), "the end of the old files")
+            lab.wait_for(lambda: not list(node.home.glob("*pgbaton-old")), "their removal")
         lab.wait_for(lambda: (node.data / "PG_VERSION").exists(), "the copy")
         (node.home / "ballast").unlink()
         lab.wait_until_healthy()
