@@ -4,7 +4,7 @@
 #   at       the node on which the command runs, if not on the client
 #   notice   the answer is the first JSON of this kind that on_event has got
 #   until    the recorder waits for an answer that has this text
-#   without  the facts that begin with this text come and go, so they are not recorded
+#   without  the facts that begin with one of these words come and go, so they are not recorded
 #   $folder  is the folder of the lab, and $now the present time
 
 # Findings.
@@ -15,6 +15,8 @@
 - {command: list -f json, read: json}
 - {command: "edit-config -s accept_findings=[no_backup] --force", changes: true}
 - {command: dsn --all, read: words, pattern: 'host=|target_session_attrs=\S+|keepalives\w*='}
+- {command: dsn --all --driver jdbc, read: words, pattern: '^jdbc:postgresql://|[?&]\w+='}
+- {command: dsn --all --sslrootcert /etc/ca.crt, read: words, pattern: 'ssl\w+=\S+'}
 - {command: support --no-logs -o $folder/support.txt, at: primary, changes: true}
 
 # TLS. Clients have stored the certificate of the authority, so each of its lines counts.
@@ -25,7 +27,7 @@
 - command: switchover --candidate $replica --force
   changes: true
   then: the replica is the primary
-- {notice: change, read: json, without: ".findings[]"}
+- {notice: change, read: json, without: ".findings[] .outlook[]"}
 
 # Backups. The restart that they need is a warning, of which on_event is told.
 - {command: backup list, at: primary, statuses: [1]}
@@ -33,7 +35,7 @@
 - {command: backup enable $folder/backup, at: n2, changes: true}
 - {command: backup enable $folder/backup --stanza demo, at: n3, changes: true}
 - {request: GET /findings, to: primary, read: json, until: backup_needs_archive_mode}
-- {notice: verdict, read: json, without: ".findings[]"}
+- {notice: verdict, read: json, without: ".findings[] .outlook[]"}
 - command: backup enable $folder/backup --restart
   at: primary
   changes: true
@@ -44,7 +46,11 @@
 - {command: backup now --full, at: primary, changes: true}
 - {command: backup now, at: replica, changes: true, statuses: [1]}
 - {command: backup list, at: replica, read: words, pattern: '\b(?:full|diff)'}
-- {request: GET /cluster, to: primary, read: json, without: ".findings[]"}
+- {command: backup list --repository $folder/backup --stanza demo, at: replica, read: words,
+   pattern: '\b(?:full|diff)'}
+- {command: pgbackrest info, at: replica, read: words, pattern: 'stanza: demo|status: ok'}
+- {command: backup verify, at: primary, changes: true, then: the backups are verified}
+- {request: GET /cluster, to: primary, read: json, without: ".findings[] .outlook[]"}
 - {request: GET /metrics, to: primary, read: metrics, without: pgbaton_finding}
 
 # Restores.
@@ -52,12 +58,18 @@
 - {command: "restore --to 2001-01-01T00:00Z --force", at: primary, statuses: [1]}
 - {command: restore --to $now --check, at: replica, statuses: [1]}
 - {command: restore --to $now --check --stanza demo, at: primary}
+- command: restore --to latest --into $folder/$primary/postgres/latest --port 15501
+  at: primary
+  changes: true
+  read: words
+  pattern: port 15501
 - command: restore --to $now --into $folder/$replica/postgres/copy --port 15500
   at: replica
   changes: true
   read: words
   pattern: port 15500
 - {command: restore --to $now --force demo, at: primary, changes: true}
+- {command: restore --undo --check, at: primary}
 - {command: restore --undo --force, at: primary, changes: true}
 - {command: restore --done --force, at: primary, changes: true}
 

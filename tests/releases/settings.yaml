@@ -93,3 +93,15 @@ a copy of the log, and the keys for notices, findings and probes:
     postgresql: {copy_log: true}
   dcs: {accept_findings: [no_backup, "database_closed@n1:shop"], port_probe_interval: 0}
   show: [log_line_prefix]
+the keys for a first start, a lost link, risks and the archive:
+  since: 63fb905d
+  nodes: 2
+  file:
+    raft: {wait_for_partners: true}
+    vip_switchover: true
+    on_event: cat >/dev/null
+    on_event_risk_delay: 600
+  dcs:
+    hand_over_archiving: true
+    tuned_for: {memory: 512MB, processors: 1, measured: {memory: 8GB, processors: 4}}
+  show: [effective_cache_size, max_parallel_workers]

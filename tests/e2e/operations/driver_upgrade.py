@@ -7,8 +7,9 @@ import signal
 
 import pytest
 
-from lab import POSTGRES_PROGRAMS, Lab, own_by_postgres
+from lab import BUILD, POSTGRES_PROGRAMS, Lab, own_by_postgres
 from operation_driver import Driver, steps_of
+from release import FIRST_WITH_SOURCES, Release
 from repository import own_major
 from test_backup_upgrade import programs_of
 from test_major_upgrade import Command, major, succeed
@@ -21,6 +22,7 @@ class Upgrade(Driver):
     """Each node gets --code-file. The cluster serves the next case too, until it is upgraded."""
 
     names: tuple[str, ...] = ("n1", "n2")
+    ctl = BUILD / "pgbatonctl"
 
     def __init__(self) -> None:
         super().__init__()
@@ -52,7 +54,8 @@ class Upgrade(Driver):
         if name != self.first and "--back" not in options:
             options += ("--from", self.lab.net.addresses[self.first])
         return Command(self.lab, name, "--to", self.new, "--bin-dir", POSTGRES_PROGRAMS,
-                       "--code-file", self.lab.dir / "code", *options, variables=variables)
+                       "--code-file", self.lab.dir / "code", *options, variables=variables,
+                       ctl=self.ctl)
 
     def start(self, name: str) -> Command:
         command = self.command(name)
@@ -105,10 +108,11 @@ class Upgrade(Driver):
 
 class UpgradeOnThePrimary(Upgrade):
     steps = steps_of("cli/upgrade/first.c", "steps_on")
-    sample = (("pause", "on"), ("leave", "back"))
+    sample: tuple[tuple[str, str], ...] = (("pause", "on"), ("leave", "back"))
 
     def has_passed(self, step: str, mark: str) -> bool:
-        return self.steps.index(step) >= self.steps.index(mark)
+        order = UpgradeOnThePrimary.steps
+        return order.index(step) >= order.index(mark)
 
     def break_off(self, step: str, variables: dict[str, str]) -> None:
         self.prepare()
@@ -136,6 +140,17 @@ class UpgradeOnThePrimary(Upgrade):
 
     def go_back(self, step: str) -> None:
         (self.go_back_together if self.has_passed(step, "start") else self.go_back_one_by_one)()
+
+
+class UpgradeOfRelease(UpgradeOnThePrimary):
+    """The commands of release 0.5.0 begin the upgrade, and that of the replica keeps waiting."""
+
+    steps, sample = ("pg_upgrade", "leave"), ()
+
+    def break_off(self, step: str, variables: dict[str, str]) -> None:
+        self.ctl = Release(FIRST_WITH_SOURCES).programs() / "pgbatonctl"
+        super().break_off(step, variables)
+        self.ctl = Upgrade.ctl
 
 
 class UpgradeOnAReplica(Upgrade):

@@ -75,6 +75,15 @@ LEVEL_6 = Release("8b6b8be8")
 # The first one with TLS, backups, restores, tuning, findings and on_event.
 FIRST_WITH_BACKUPS = "dccefd6d"
 WITH_BACKUPS = [release for release in RELEASES if release.is_since(FIRST_WITH_BACKUPS)]
+# The first one with `setup --from-server`, notes in its backups, and journals that name their step.
+FIRST_WITH_SOURCES = "63fb905d"
+WITH_SOURCES = [release for release in RELEASES if release.is_since(FIRST_WITH_SOURCES)]
+
+
+def long_unless_newest(releases: list[Release]) -> list[Any]:
+    """Parameters of a test. Only long tests may build an older release."""
+    return [pytest.param(release, marks=() if release == NEWEST else pytest.mark.long)
+            for release in releases]
 
 
 def run(

@@ -82,8 +82,10 @@ def request(lab: Lab, name: str, line: str, body: str | None) -> tuple[int, str,
         connection.request(method, path, body, {"Authorization": f"Basic {token}"})
         answer = connection.getresponse()
         text = answer.read().decode()
-    kind = answer.headers.get_content_type()
-    return answer.status, text, {f"Content-Type: {kind}"} if text else set()
+    head = {f"Pgbaton-Answer: {code}" for code in answer.headers.get_all("Pgbaton-Answer", [])}
+    if text:
+        head.add(f"Content-Type: {answer.headers.get_content_type()}")
+    return answer.status, text, head
 
 
 def first_notice(lab: Lab, kind: str) -> str | None:
@@ -143,7 +145,7 @@ class User:
             status, text, found = request(lab, names[step["to"]], fill(step["request"]), body)
             self.text, is_good = text, status < 300
         if is_good:
-            passing = step.get("without", ())
+            passing = tuple(step.get("without", "").split())
             found |= {one for one in facts(step, text) if not one.startswith(passing)}
         if is_good and step.get("then") == "the replica is the primary":
             lab.wait_for(lambda: lab.primary() == names["replica"], step["then"])
@@ -152,6 +154,8 @@ class User:
             lab.wait_for(lambda: replica.postmaster() not in (None, postmaster), step["then"])
         if is_good and step.get("then") == "there is a backup":
             wait_for_a_backup(lab)
+        if is_good and step.get("then") == "the backups are verified":
+            lab.wait_for(lambda: wait_for_a_backup(lab).get("verified"), step["then"])
         return {"status": status, "facts": sorted(found)}
 
     def find_options(self) -> list[str]:
@@ -167,7 +171,7 @@ class User:
             letters = re.findall(r"[ \[(](-[a-zA-Z])\b", run(self.lab, *words, "--help").stdout)
             lines.append(f"{begin} --help")
             for name in sorted(set(names) - {"--help"}):
-                forms = (f"{begin} {name}=1 --help", f"{begin} {name} --help")
+                forms = [f"{begin} {name}{value} --help" for value in ("=1", "", "={}")]
                 lines.append(next(form for form in forms if self.knows(form)))
             lines += filter(self.knows, [f"{begin} {x} 1 --help" for x in sorted(set(letters))])
         return lines

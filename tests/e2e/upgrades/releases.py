@@ -12,7 +12,8 @@ import yaml
 import release_settings
 from lab import BUILD, AlwaysBareLab, files_below, now
 from release import (
-    DCS, LEVEL_5, RELEASES, WITH_BACKUPS, install, primary_last, replace_daemon, switch, upgrade
+    DCS, LEVEL_5, RELEASES, WITH_BACKUPS, WITH_SOURCES, install, primary_last, replace_daemon,
+    switch, upgrade
 )
 from release_production import production_lab
 from release_usage import User, differences
@@ -93,6 +94,20 @@ def test_a_stop_with_a_deadline_hands_over_to_a_cold_replica_of_the_release(rele
         node.command = (*on_its_disk, *node.command)
         replace_daemon(lab, node.name)
         stop_with_a_deadline(lab)
+
+
+@pytest.mark.parametrize("release", WITH_SOURCES, ids=str)
+def test_a_restart_that_the_release_has_scheduled_stays(release):
+    with release.lab(names=("n1",)) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        body = {"schedule": "2099-01-01T00:00:00+00:00"}
+        assert lab.rest("n1", "/restart", "POST", body)[0] == 202
+        lab.wait_for((lab.nodes["n1"].raft / "restart").exists, "the file of the restart")
+        upgrade(lab, "n1")
+        told = lab.wait_for(
+            lambda: lab.rest("n1", "/patroni")[1].get("scheduled_restart"), "the restart")
+        assert told["schedule"] == body["schedule"]
 
 
 def kept(lab):

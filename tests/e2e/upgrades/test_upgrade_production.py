@@ -14,7 +14,7 @@ import urllib.request
 import pytest
 
 from lab import PATIENCE, POSTGRES_PROGRAMS, REST_PORT, clean_environment, dsn
-from release import NEWEST, WITH_BACKUPS, install, primary_last, run, switch, upgrade
+from release import WITH_BACKUPS, install, long_unless_newest, primary_last, run, switch, upgrade
 from release_production import production_lab
 from release_usage import wait_for_a_backup
 from test_restore import await_archive, await_story, codes, kept, restore, write
@@ -136,10 +136,7 @@ class Cluster:
         await_archive(lab)
 
 
-@pytest.fixture(name="cluster", ids=str, params=[
-    pytest.param(release, marks=() if release == NEWEST else pytest.mark.long)
-    for release in WITH_BACKUPS
-])
+@pytest.fixture(name="cluster", ids=str, params=long_unless_newest(WITH_BACKUPS))
 def cluster_of_a_release(request):
     with production_lab(request.param.programs()) as (lab, repository):
         yield Cluster(request.param, lab, repository)
