@@ -1,7 +1,7 @@
 # `make rpm` builds this. The scripts use no macros of systemd, so the package is the same wherever it
 # is built, and a test on Debian can install it.
 Name:           pgbaton
-Version:        0.5.0
+Version:        0.6.0
 Release:        1%{?dist}
 Summary:        High availability for PostgreSQL, with Raft inside
 License:        PostgreSQL
@@ -88,6 +88,9 @@ fi
 %dir %attr(0700, postgres, postgres) %{_sysconfdir}/%{name}
 
 %changelog
+* Sat Jan 02 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.6.0-1
+- Read CHANGELOG.md before you upgrade
+
 * Fri Jan 01 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.5.0-1
 - Read CHANGELOG.md before you upgrade
 
