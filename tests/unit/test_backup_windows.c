@@ -219,7 +219,7 @@ static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
     archive(2, 5, 20);
     world.source.present = 2;
     world.primary.history = FORK_IN_5;
-    assert_string_equal(windows(), "[21 45] 00000002");
+    assert_string_equal(windows(), "[21 65][91 105] 00000002");
     archive_history_2();
     assert_string_equal(windows(), "[21 209]+");
     world.primary.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000\n";
