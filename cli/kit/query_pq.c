@@ -7,6 +7,7 @@
 #include "base/text.h"
 
 #define CONNECT_SECONDS "5"
+#define WANTS_PASSWORD  "the server wants a password"
 
 struct query {
     PGconn *conn;
@@ -50,8 +51,12 @@ enum status query_open(const struct query_target *target, struct query **query, 
         {"password",                  target->password                },
         {"fallback_application_name", CTL_NAME                        },
     };
+    const enum status status = query_connect(settings, ARRAY_SIZE(settings), query, err);
 
-    return query_connect(settings, ARRAY_SIZE(settings), query, err);
+    if (status != STATUS_OK && *query != NULL && PQconnectionNeedsPassword((*query)->conn) != 0) {
+        return ERR(err, REFUSED, WANTS_PASSWORD ": use --password, or put it into ~/.pgpass");
+    }
+    return status;
 }
 
 enum status query_connect(
@@ -71,12 +76,10 @@ enum status query_connect(
     }
     made->conn = PQconnectdbParams(keys, values, 0);
     if (PQstatus(made->conn) != CONNECTION_OK) {
-        const enum status status = fail(err, PQerrorMessage(made->conn));
-
-        return PQconnectionNeedsPassword(made->conn) == 0
-                   ? status
-                   : ERR(err, REFUSED,
-                         "the server wants a password: use --password, or put it into ~/.pgpass");
+        if (PQconnectionNeedsPassword(made->conn) != 0) {
+            return ERR(err, REFUSED, WANTS_PASSWORD);
+        }
+        return fail(err, PQerrorMessage(made->conn));
     }
     return query_run(made, "SET datestyle = ISO", err); /* What cli/output/value.h expects. */
 }

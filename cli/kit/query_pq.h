@@ -34,7 +34,7 @@ struct query;
 MUST_CHECK enum status query_open(
     const struct query_target *target, struct query **query, struct err *err);
 
-/* The same for server_query(), which is the login with a role of the settings. */
+/* The same for a command that has no --password, so the caller adds the remedy to an error. */
 MUST_CHECK enum status query_connect(
     const struct sql_setting settings[], size_t count, struct query **query, struct err *err);
 

@@ -14,6 +14,9 @@
 /* By this comment --from-backup knows both roles. Backups hold the text, so it must not change. */
 #define SERVER_ROLE_MARK "$m$Made by setup --from-server$m$"
 
+/* A stop writes a checkpoint, and a start may recover. */
+#define SERVER_WAIT_SECONDS 3600
+
 #define SERVER_DEBIAN  "/etc/postgresql/"
 #define SERVER_NEEDS   "bootstrap.pgbaton_server.needs"
 #define SERVER_OFFERED "settings.bootstrap.dcs."
@@ -55,12 +58,6 @@ bool server_is_path(const struct node *parameter);
 
 /* Names what this machine lacks of SERVER_NEEDS in `root`. With `makes` it makes directories. */
 int server_check_needs(const struct node *root, bool makes);
-
-/* The facts of the server. Fails with a remedy if it cannot become a cluster. */
-struct node *server_survey(const struct server *server);
-
-/* Puts the facts into the settings `root` of the first node, and lists what changes. */
-void server_shape(const struct server *server, const struct plan *plan, struct node *root);
 
 /* settle_write() for `join`, which checks the needs, and avoids a directory with Debian's data. */
 enum status server_join(

@@ -2,7 +2,7 @@
  * Hands a server from its service to the daemon, and back.
  *
  * The node gets its configuration files in the data directory, as each other node has them. So
- * those in /etc/postgresql stay as they are, for the way back.
+ * those in /etc/postgresql are unused, and wait for the way back.
  */
 #include <stdio.h>
 
@@ -11,47 +11,11 @@
 #include "cli/kit/node_sys.h"
 #include "cli/kit/operation_sys.h"
 #include "cli/kit/plan/settle.h"
-#include "cli/kit/run_sys.h"
 #include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
-#include "cli/setup/server.h"
+#include "cli/setup/server_impl.h"
 #include "cli/setup/undo_sys.h"
-#include "pgctl/format/settings.h"
-
-/* The scripts below run in the data directory, with the fact "sh" as their variables. FILES are
- * all that the daemon writes there. */
-#define OLD  ".before-" PRODUCT_NAME
-#define KEPT "conf.of-" PRODUCT_NAME
-#define FILES                                                                                   \
-    "for f in postgresql.auto.conf postgresql.conf postgresql.base.conf pg_hba.conf"            \
-    " pg_hba.base.conf pg_ident.conf pg_ident.base.conf postmaster.opts standby.signal promote" \
-    " patroni.dynamic.json $0.record $0.reserve $0.store $0.history $0.observed;"               \
-    " do for f in $f $f.backup; do "
-#define PUT_BACK  "[ ! -e $f" OLD " ] || mv $f" OLD " $f"
-#define DONE      "; done; done; sync ."
-#define IF_DEBIAN "[ -n \"$debian\" ] || exit 0; cd \"" SERVER_DEBIAN "$debian\"; f=start.conf; "
-/* Only a logical slot has a database, at byte 80. */
-#define IS_LOGICAL "[ $(od -An -tu4 -j80 -N4 pg_replslot/$s/state || echo 0) != 0 ]"
-
-static int run_shell(const struct server *server, const char *user, const char *script)
-{
-    const char *const argv[] = {"/bin/sh", "-ec", script, PRODUCT_NAME, server->unit, NULL};
-    const struct run run = {
-        .argv = argv,
-        .user = user,
-        .dir = server->dir,
-        .environment = tree_get(server->facts, "sh")};
-    struct err err;
-
-    return run_process(&run, &err) == 0 ? CTL_OK : ctl_fail(&err);
-}
-
-/* The owner of the data runs it, so no link in their directory leads to a file of root. */
-static int run_script(const struct server *server, const char *script)
-{
-    return run_shell(server, server->dir, script);
-}
 
 #define DROP_ROLES "DROP ROLE IF EXISTS " SERVER_SUPERUSER ", " SERVER_REPLICATOR ";"
 
@@ -77,99 +41,70 @@ static int drop_roles(void *job)
     return server_ask(job, "postgres", DROP_ROLES "SELECT '{}'") == NULL ? CTL_FAILED : CTL_OK;
 }
 
-/* Stops the unit, unless that is "", and then the server if it still runs. */
-static int stop_with(const struct server *server, const char *unit)
-{
-    static const char stop[] = "\"$programs/pg_ctl\" stop -s -m fast -t 3600 -D .";
-    struct err err;
-
-    if (unit[0] != '\0' && place_stop(unit, &err) == STATUS_REFUSED &&
-        server_may_run(server->dir)) {
-        return ctl_fail(&err);
-    }
-    return server_may_run(server->dir) ? run_script(server, stop) : CTL_OK;
-}
-
-/* Debian's tools refuse to start a server that start.conf disables. */
 static int stop_server(void *job)
 {
-    static const char disable[] = IF_DEBIAN "[ -e $f ] || echo auto >$f; "
-                                            "[ -e $f" OLD " ] || mv $f $f" OLD ";"
-                                            "echo \"disabled # $0 starts it.\" >$f; sync $f .";
     const struct server *server = job;
 
-    return run_script(server, disable) == CTL_OK ? stop_with(server, server->unit) : CTL_FAILED;
-}
-
-/* `pg_ctl restart` takes the old command line from postmaster.opts. */
-static int start_server(void *job)
-{
-    static const char by_unit[] =
-        "systemctl daemon-reload; [ -n \"$debian\" ] || systemctl enable $1; systemctl start $1";
-    static const char by_hand[] =
-        "[ -z \"$debian\" ] || exec pg_ctlcluster \"$debian\" start; rm -f postmaster.pid;"
-        "\"$programs/pg_ctl\" restart -s -t 3600 -D \"$PWD\" -l server.log";
-    const struct server *server = job;
-
-    if (run_script(server, IF_DEBIAN PUT_BACK "; sync .") != CTL_OK ||
-        (server->unit[0] != '\0' && run_shell(server, NULL, by_unit) != CTL_OK)) {
+    if (server_as_owner(server, server_debian_disable) != CTL_OK) {
         return CTL_FAILED;
     }
-    return server_may_run(server->dir) ? CTL_OK : run_script(server, by_hand);
+    return server_stop_with(server, server->unit);
+}
+
+static int start_server(void *job)
+{
+    if (server_as_owner(job, server_debian_enable) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return server_start_as_before(job);
+}
+
+static int mark_unused(void *job)
+{
+    return server_as_owner(job, server_debian_mark);
+}
+
+static int unmark_unused(void *job)
+{
+    return server_as_owner(job, server_debian_unmark);
 }
 
 static int put_aside(void *job)
 {
-    return run_script(job, FILES "[ ! -e $f ] || mv $f $f" OLD DONE);
+    return server_as_owner(job, server_put_files_aside);
 }
 
-/* PostgreSQL does not start with slots, origins or prepared transactions that its parameters do not
- * allow. Its old command line would win over the file. */
 static int put_back(void *job)
 {
-    static const char script[] = FILES PUT_BACK DONE
-        "; keep() { echo \"The data need $1 = $2, which holds until ALTER SYSTEM RESET $1.\";"
-        " printf '\\n%s = %s\\n' $1 $2 >>postgresql.auto.conf; sync postgresql.auto.conf;"
-        " sed -i -E \"s/($1=)[^\\\"]*/\\1$2/\" postmaster.opts; };"
-        "for s in $(ls pg_replslot); do if [ \"$wal_level\" != logical ] && " IS_LOGICAL "; then"
-        " keep wal_level logical; break; fi; done;"
-        "n=$({ ls pg_replslot | wc -l; find pg_logical -name replorigin_checkpoint"
-        " -exec od -An -v -j8 {} + | wc -l; } | sort -n | tail -1);"
-        "[ $n -le $max_slots ] || keep max_replication_slots $n;"
-        "n=$(LC_ALL=C \"$programs/pg_controldata\" . | sed -n 's/^max_prepared_xacts.*: *//p');"
-        "[ $n -le $max_prepared ] || keep max_prepared_transactions $n";
-
-    return run_script(job, script);
+    return server_as_owner(job, server_put_files_back);
 }
 
 static int write_files(void *job)
 {
-    return run_script(job, "umask 077; touch postgresql.conf postgresql.auto.conf; sync .");
+    return server_as_owner(job, server_make_node_files);
 }
 
-/* The slots of the replicas would fill the disk. The user may miss a line of the configuration. */
 static int remove_files(void *job)
 {
-    static const char script[] =
-        "for s in $(ls pg_replslot); do case \" $slots \" in *\" $s \"*) continue ;; esac;"
-        " " IS_LOGICAL " || rm -r pg_replslot/$s; done; sync pg_replslot; mkdir -pm700 " KEPT ";"
-        "grep -sv \"^" SETTINGS_CLOSED_LINE "\" postgresql.auto.conf |"
-        " sed -n 's/^\\([^# ]*\\) =.*/ALTER SYSTEM has set \\1 in the cluster. That ends "
-        "now./p';" FILES "case $f in *.conf) [ ! -e $f ] || mv --backup=t $f " KEPT
-        " ;; esac; rm -f $f" DONE;
     struct server *server = job;
 
     server->is_moved = false;
-    return server_note() == CTL_OK ? run_script(server, script) : CTL_FAILED;
+    if (server_note() != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return server_as_owner(server, server_remove_node_files);
 }
 
 /* The name of the primary that runs, or "" if no node tells one. */
 static const char *find_primary(struct ctl *ctl, struct node **cluster)
 {
+    const struct node *leader;
     struct err silent;
-    const struct node *leader =
-        ctl_cluster(ctl, NULL, cluster, &silent) == STATUS_OK ? member_find_leader(*cluster) : NULL;
 
+    if (ctl_cluster(ctl, NULL, cluster, &silent) != STATUS_OK) {
+        return "";
+    }
+    leader = member_find_leader(*cluster);
     return text_equal(member_field(leader, "state"), "running") ? member_field(leader, "name") : "";
 }
 
@@ -197,25 +132,35 @@ static int start_daemon(void *job)
 /* The server stops first, or its guard would stay. In a pause the guard leaves the address. */
 static int stop_daemon(void *job)
 {
-    static const char drop[] = "[ -z \"$vip\" ] || ip -o address show to \"${vip%/*}\" |"
-                               " while read n d f a r; do ip address del $a dev $d; done";
+    const struct server *server = job;
+    struct node *root = NULL;
+    struct err err;
 
-    if (stop_with(job, "") != CTL_OK || stop_with(job, PRODUCT_NAME) != CTL_OK ||
-        this_node_runs(PLAN_STORE_DIR)) {
+    if (server_stop_with(server, "") != CTL_OK ||
+        server_stop_with(server, PRODUCT_NAME) != CTL_OK || this_node_runs(PLAN_STORE_DIR)) {
         return ctl_error("stop the daemon and its server, and run this command again");
     }
-    return run_shell(job, NULL, drop);
+    if (settle_read_own(server->ctl, &root, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    SERVER_EACH (root, "vip") {
+        if (node_text(at) != NULL && server_drop_address(at->text) != CTL_OK) {
+            return CTL_FAILED;
+        }
+    }
+    return CTL_OK;
 }
 
 static const struct operation_step *steps(const void *job)
 {
     static const struct operation_step table[] = {
-        {"roles",  make_roles,   drop_roles,   OPERATION_WORK,  0},
-        {"stop",   stop_server,  start_server, OPERATION_WORK,  0},
-        {"aside",  put_aside,    put_back,     OPERATION_WORK,  0},
-        {"files",  write_files,  remove_files, OPERATION_WORK,  0},
-        {"daemon", start_daemon, stop_daemon,  OPERATION_FINAL, 0},
-        {NULL,     NULL,         NULL,         OPERATION_FINAL, 0},
+        {"roles",  make_roles,   drop_roles,    OPERATION_WORK,  0},
+        {"stop",   stop_server,  start_server,  OPERATION_WORK,  0},
+        {"unused", mark_unused,  unmark_unused, OPERATION_WORK,  0},
+        {"aside",  put_aside,    put_back,      OPERATION_WORK,  0},
+        {"files",  write_files,  remove_files,  OPERATION_WORK,  0},
+        {"daemon", start_daemon, stop_daemon,   OPERATION_FINAL, 0},
+        {NULL,     NULL,         NULL,          OPERATION_FINAL, 0},
     };
 
     (void)job;
@@ -262,15 +207,25 @@ int server_move(struct server *server)
 {
     const struct node *now;
 
+    if (server->is_moving && operation_go_on(&move) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (!server->is_moving && server->is_moved && settle_start(server->ctl) != CTL_OK) {
+        return CTL_FAILED;
+    }
     if (server->is_moving || server->is_moved) {
-        return server->is_moving ? operation_go_on(&move) : settle_start(server->ctl);
+        /* Release 0.5.0 lacks this step. After a major upgrade the directory may be gone. */
+        return server_read_version(server->dir) == 0 ? CTL_OK : mark_unused(server);
     }
     now = server_survey(server);
-    if (now != NULL && !tree_equal(now, server->facts)) {
+    if (now == NULL) {
+        return CTL_FAILED;
+    }
+    if (!tree_equal(now, server->facts)) {
         return ctl_error("the server's configuration has changed since this command began, so it "
                          "runs as before. Run `setup --undo` on each node, and begin again");
     }
-    return now == NULL ? CTL_FAILED : operation_begin(&move);
+    return operation_begin(&move);
 }
 
 int server_note(void)
@@ -307,9 +262,38 @@ static int hold_primary(struct ctl *ctl, const char *self)
         self, note.journal);
 }
 
+static int give_back(const struct server *server, const struct node *root, bool force)
+{
+    const bool may_serve = server->is_moved && !move.is_undoing;
+
+    /* The steps would stop at such a slot too, but only when the server is down. */
+    if (may_serve && server_may_run(server->dir) &&
+        server_as_owner(server, server_check_slots) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    (void)printf(
+        "This pauses the cluster, and restarts the server alone, with its former\n"
+        "configuration. What edit-config and ALTER SYSTEM have set since then moves to\n"
+        "%s/" SERVER_KEPT_DIR ". Afterwards run `setup --undo` on the other nodes.\n",
+        server->dir);
+    undo_name_backups(server->ctl, root);
+    if (!force && !prompt_confirm("Give the server back?")) {
+        return CTL_FAILED;
+    }
+    if (may_serve && hold_primary(server->ctl, member_field(root, "name")) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (!move.is_recalled) { /* The move has ended, so all its steps are undone. */
+        move.at = operation_index(&move, "daemon");
+        move.is_recalled = true;
+    }
+    return operation_undo(&move);
+}
+
 int server_undo(struct ctl *ctl, bool force)
 {
     static struct server server;
+    enum undo_consent consent = force ? UNDO_FORCED : UNDO_ASKS;
     struct node *root = NULL;
     struct err err;
 
@@ -325,23 +309,13 @@ int server_undo(struct ctl *ctl, bool force)
     /* After a major upgrade, the directory of the server no longer has the cluster's data. */
     if (server.dir != NULL &&
         text_equal(server.dir, member_field(tree_get(root, "postgresql"), "data_dir"))) {
-        const bool may_serve = server.is_moved && !move.is_undoing;
-
-        (void)printf(
-            "This pauses the cluster, and restarts the server alone, with its former\n"
-            "configuration. What edit-config and ALTER SYSTEM have set since then moves to\n"
-            "%s/" KEPT ". Afterwards run `setup --undo` on the other nodes.\n",
-            server.dir);
-        move.at = move.is_recalled ? move.at : operation_index(&move, "daemon");
-        move.is_recalled = true;
-        server_put(ctl, server.facts, "sh.vip", server_first(root, "vip"));
-        force = force || prompt_confirm("Give the server back?");
-        if (!force || (may_serve && hold_primary(ctl, member_field(root, "name")) != CTL_OK) ||
-            operation_undo(&move) != CTL_OK) {
+        if (give_back(&server, root, force) != CTL_OK) {
             return CTL_FAILED;
         }
+        consent = UNDO_AGREED;
     }
-    return undo_setup(ctl, force) != CTL_OK ? CTL_FAILED
-           : note.is_recalled               ? operation_forget(&note)
-                                            : CTL_OK;
+    if (undo_setup(ctl, consent) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return note.is_recalled ? operation_forget(&note) : CTL_OK;
 }

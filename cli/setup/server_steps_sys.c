@@ -1,77 +1,95 @@
 /*
  * The steps of `setup --from-server`, and what a plain `setup` and `join` do about other servers.
  */
+#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "api/http/listen_sys.h"
 #include "base/file_sys.h"
 #include "base/ip_sys.h"
 #include "cli/kit/await.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/plan/settle.h"
-#include "cli/kit/run_sys.h"
+#include "cli/kit/repository/welcome.h"
 #include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
 #include "cli/setup/locale.h"
-#include "cli/setup/server.h"
+#include "cli/setup/server_impl.h"
 #include "cli/setup/setup.h"
+#include "conf/tree_yaml.h"
 #include "peer/tls_gnutls.h"
 
-/* Runs a test in each data directory $d that a package has made, and that no daemon has run. */
-#define EACH_SERVER(test)                                                                     \
-    "for c in " SERVER_DEBIAN "*/*/postgresql.conf /var/lib/pgsql/*/data/postgresql.conf; do" \
-    " d=$(sed -n \"s/^data_directory *= *'\\([^']*\\).*/\\1/p\" $c); d=${d:-${c%/*}};"        \
-    " cd \"$d\" && [ -e PG_VERSION ] && [ ! -e " PRODUCT_NAME ".record ] && " test            \
-    " && printf '%s ' \"$d\"; done 2>/dev/null; :"
-
-#define RAFT_PORT 2222
+#define OLDEST_MAJOR 13
+#define RAFT_PORT    2222
 
 static struct server server;
 
-/* What a script prints for this $0, without the last character. */
-static const char *look(struct ctl *ctl, const char *script, const char *word)
+static const char *find_only_running(struct ctl *ctl)
 {
-    const char *const argv[] = {"/bin/sh", "-c", script, word, NULL};
-    char output[4096];
+    const char *found = NULL;
 
-    return run_program(argv, output, sizeof output) != 0
-               ? ""
-               : server_print(ctl, "%.*s", (int)strlen(output) - 1, output);
+    for (const struct node *dir = server_list_packaged(ctl); dir != NULL; dir = dir->next) {
+        if (!server_may_run(dir->text)) {
+            continue;
+        }
+        if (found != NULL) {
+            (void)ctl_error(
+                "PostgreSQL runs in \"%s\" and in \"%s\"; choose one with --from-server DIR", found,
+                dir->text);
+            return NULL;
+        }
+        found = dir->text;
+    }
+    if (found == NULL) {
+        (void)ctl_error("no PostgreSQL runs that a package has made; start it, or give its data "
+                        "directory with --from-server DIR");
+    }
+    return found;
 }
 
-static int find_server(struct ctl *ctl, const char *dir)
+static bool belongs_to_postgres(const char *dir)
 {
-    static const char unit[] =
-        "grep -om1 'postgres[^/]*\\.service' \"/proc/$(head -1 \"$0/postmaster.pid\")/cgroup\"";
+    const struct passwd *postgres = getpwnam("postgres");
+    struct stat info;
 
-    dir = dir != NULL ? dir : look(ctl, EACH_SERVER("[ -e postmaster.pid ]"), "sh");
+    return postgres != NULL && stat(dir, &info) == 0 && info.st_uid == postgres->pw_uid;
+}
+
+static int find_server(struct ctl *ctl, const char *typed)
+{
+    const char *dir = typed != NULL ? typed : find_only_running(ctl);
+
+    if (dir == NULL) {
+        return CTL_FAILED;
+    }
     if (dir[0] != '/' || !server_may_run(dir)) {
         return ctl_error(
-            "no single PostgreSQL runs in \"%s\"; start it, and give --from-server DIR",
-            dir[0] == '\0' ? "/var/lib" : dir);
+            "no PostgreSQL runs in \"%s\"; start it, and give the whole path of its data directory",
+            dir);
     }
-    if (server_read_version(dir) < 13 ||
-        !text_equal(look(ctl, "stat -Lc%U \"$0\"", dir), "postgres")) {
-        return ctl_error("first upgrade \"%s\" to 13 or later, or give it to postgres", dir);
+    if (server_read_version(dir) < OLDEST_MAJOR) {
+        return ctl_error("first upgrade \"%s\" to PostgreSQL %d or later", dir, OLDEST_MAJOR);
+    }
+    if (!belongs_to_postgres(dir)) {
+        return ctl_error("the daemon runs as postgres, so first give \"%s\" to that user", dir);
     }
     if (file_exists(server_print(ctl, "%s/patroni.dynamic.json", dir)) ||
         file_exists(settle_path(ctl)) || this_node_was_member(PLAN_STORE_DIR)) {
         return ctl_error("this machine is a node already; run `setup --undo`, or for Patroni "
                          "`adopt`. If Patroni is gone, remove its patroni.dynamic.json");
     }
-    server = (struct server){.ctl = ctl, .dir = dir, .unit = look(ctl, unit, dir)};
+    server = (struct server){.ctl = ctl, .dir = dir, .unit = server_find_unit(ctl, dir)};
     server.facts = server_survey(&server);
     return server.facts == NULL ? CTL_FAILED : CTL_OK;
 }
 
 int server_choose(struct setup *job)
 {
-    /* What a user makes has a number of 16384 or more. */
-    static const char used[] =
-        EACH_SERVER("[ $(ls base base/* | sed 's/[^0-9].*//' | sort -n | tail -1) -ge 16384 ]");
     struct choice *choice = &job->choice;
     const bool is_new = choice->earlier == NULL;
 
@@ -80,11 +98,8 @@ int server_choose(struct setup *job)
         return CTL_FAILED;
     }
     if (!choice->from_server) {
-        const char *left = is_new ? look(job->ctl, used, "sh") : "";
-
-        if (left[0] != '\0') {
-            (void)printf(
-                "Warning: %s has a database, which only --from-server takes along.\n", left);
+        if (is_new) {
+            server_warn_of_databases(job->ctl);
         }
         return server.dir == NULL ? CTL_OK : ctl_error("give --from-server again, or --undo");
     }
@@ -104,10 +119,51 @@ int server_take_major(struct setup *job, const struct node *facts)
     const char *typed = job->choice.major;
 
     job->choice.major = member_field(facts, "major");
-    return typed == NULL || text_equal(typed, job->choice.major)
-               ? CTL_OK
-               : ctl_error(
-                     "the data need PostgreSQL %s; leave out --postgresql", job->choice.major);
+    if (typed != NULL && !text_equal(typed, job->choice.major)) {
+        return ctl_error("the data need PostgreSQL %s; leave out --postgresql", job->choice.major);
+    }
+    return CTL_OK;
+}
+
+/* Loads the settings as settle_write() will, but from a variable, because --check writes no file.
+ */
+static int check_settings(const struct setup *job)
+{
+    static struct problems problems;
+    static struct conf_file file;
+    struct node *root = tree_copy(&job->ctl->tree, job->root);
+    struct text variable = job->ctl->text;
+    const char *const environment[] = {variable.data, NULL};
+    const bool only_adds_section = true;
+    struct err err;
+
+    if (root == NULL) {
+        return ctl_error("out of memory");
+    }
+    text_add(&variable, "PGBATON_CONFIGURATION=");
+    if (welcome_first(job->ctl, job->choice.backup, only_adds_section, root, &err) != STATUS_OK ||
+        tree_yaml_print(root, &variable, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    problems_init(&problems);
+    if (conf_load(&file, NULL, environment, CONF_CHECK_STRICT, &problems) == STATUS_OK) {
+        conf_unload(&file);
+        return CTL_OK;
+    }
+    for (uint32_t i = 0; i < problems.count; i++) {
+        const char *text = problems.items[i].text;
+
+        if (problems.items[i].is_error) {
+            /* The first word is a line of that variable, which the user has never seen. */
+            (void)ctl_error(
+                "the settings of this node would be wrong:%s", text + strcspn(text, " "));
+        }
+    }
+    (void)fprintf(
+        stderr, "These settings hold the parameters, slots, pg_hba and pg_ident of the server that "
+                "has the data.\n"
+                "Correct or shorten them there, and reload that server.\n");
+    return CTL_FAILED;
 }
 
 int server_take_needs(struct setup *job, const struct node *needs)
@@ -122,28 +178,21 @@ int server_take_needs(struct setup *job, const struct node *needs)
     if (job->choice.from_server) { /* Its port is in use, of course. */
         server_put(ctl, tried, "postgresql.listen", tree_get(tried, "restapi.listen"));
     }
-    return settle_check(ctl, tried, !job->choice.from_server, &err) != STATUS_OK ? ctl_fail(&err)
-           : needs == NULL                                                       ? CTL_FAILED
-                           : server_check_needs(job->root, false);
+    if (settle_check(ctl, tried, !job->choice.from_server, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (needs == NULL || server_check_needs(job->root, false) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return check_settings(job);
 }
 
 int server_check(struct setup *job)
 {
-    static const char unlogged[] =
-        "SELECT coalesce(json_object_agg(quote_ident(current_database()), names), '{}') FROM ("
-        " SELECT string_agg(oid::regclass::text, ', ' ORDER BY oid) FROM pg_class"
-        " WHERE relpersistence = 'u' AND relkind = 'r' HAVING count(*) > 0) t(names)";
-    const struct node *tables = server_ask_each(&server, unlogged);
-
-    if (tables == NULL) {
+    server_tell_plan(&server, &job->plan);
+    server_shape(&server, job);
+    if (server_tell_effects(&server, &job->plan) != CTL_OK) {
         return CTL_FAILED;
-    }
-    server_shape(&server, &job->plan, job->root);
-    for (const struct node *at = tables->first; at != NULL; at = at->next) {
-        (void)printf(
-            "- The restart may empty these unlogged tables of %s, and a change of primary does.\n"
-            "  ALTER TABLE ... SET LOGGED keeps their rows: %s\n",
-            at->key, at->text);
     }
     return server_take_needs(job, server_list_needs(&server));
 }
@@ -191,13 +240,45 @@ static uint32_t take_call(const struct plan *plan, int listener)
     return UINT32_MAX;
 }
 
-/* Our daemon starts the server only if it speaks with the others, and each side calls the other. */
+/* Our daemon starts the server only if it speaks with the others, and each side calls the other.
+ * NULL if that would work with this node. */
+static const char *why_not_ready(const struct plan *plan, uint32_t node, uint32_t callers)
+{
+    const enum status greeting = greet(plan, node);
+
+    if (greeting == STATUS_REFUSED) {
+        return "has another program or cluster at port 2222";
+    }
+    if (greeting != STATUS_OK) {
+        return "does not answer at port 2222; start its daemon, or open its firewall";
+    }
+    if ((callers & (1U << node)) == 0) {
+        return "does not reach port 2222 here; open the firewall";
+    }
+    return NULL;
+}
+
+/* The name of the first node that is not ready, or NULL. */
+static const char *find_late_node(const struct plan *plan, uint32_t callers, struct await *await)
+{
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        const char *why = i == plan->self ? NULL : why_not_ready(plan, i, callers);
+
+        if (why != NULL) {
+            await_tell(
+                await, "The server runs as before, because %s %s.", plan->nodes[i].name, why);
+            return plan->nodes[i].name;
+        }
+    }
+    return NULL;
+}
+
 static int await_partners(const struct plan *plan)
 {
     struct await await = await_begin(NULL, MEETING_MS, 200);
     struct listen_sockets port;
-    uint32_t callers = 1U << plan->self;
-    uint32_t at = 0;
+    uint32_t callers = 0;
+    const char *late;
     struct err err;
 
     if (listen_open(plan->nodes[plan->self].address, RAFT_PORT, PLAN_NODES_MAX, &port, &err) !=
@@ -205,29 +286,14 @@ static int await_partners(const struct plan *plan)
         return ctl_error("%s. Stop the program that has this port, and try again", err.text);
     }
     do {
-        enum status status = STATUS_OK;
-
         callers |= take_call(plan, port.fds[0]);
-        at = 0;
-        while (at < plan->node_count &&
-               (at == plan->self || (status = greet(plan, at)) == STATUS_OK) &&
-               (callers >> at & 1U) != 0) {
-            at++;
-        }
-        if (at < plan->node_count) {
-            await_tell(
-                &await, "The server runs as before, because %s %s.", plan->nodes[at].name,
-                status == STATUS_OK ? "does not reach port 2222 here; open the firewall"
-                : status == STATUS_REFUSED
-                    ? "has another program or cluster at port 2222"
-                    : "does not answer at port 2222; start its daemon, or open its firewall");
-        }
-    } while (at < plan->node_count && await_more(&await));
+        late = find_late_node(plan, callers, &await);
+    } while (late != NULL && await_more(&await));
     listen_close(&port);
-    return at == plan->node_count ? CTL_OK
-                                  : ctl_error(
-                                        "%s is not ready, so the server runs as before; try again",
-                                        plan->nodes[at].name);
+    if (late != NULL) {
+        return ctl_error("%s is not ready, so the server runs as before; try again", late);
+    }
+    return CTL_OK;
 }
 
 int server_start_cluster(struct setup *job)
@@ -242,14 +308,35 @@ int server_start_cluster(struct setup *job)
                : ctl_fail(&err);
 }
 
+static bool is_packaged(struct ctl *ctl, const char *dir)
+{
+    struct stat ours;
+    struct stat theirs;
+
+    if (stat(dir, &ours) != 0) {
+        return false;
+    }
+    for (const struct node *at = server_list_packaged(ctl); at != NULL; at = at->next) {
+        if (stat(at->text, &theirs) == 0 && theirs.st_dev == ours.st_dev &&
+            theirs.st_ino == ours.st_ino) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum status server_join(struct ctl *ctl, const struct node *sent, const char *text, struct err *err)
 {
     struct node *root = tree_copy(&ctl->tree, sent);
     const char *dir = member_field(tree_get(root, "postgresql"), "data_dir");
 
-    if (look(ctl, EACH_SERVER("[ . -ef \"$0\" ]"), dir)[0] != '\0') {
-        dir = server_print(
-            ctl, "%s/%s", look(ctl, "dirname \"$0\"", dir), member_field(root, "scope"));
+    if (is_packaged(ctl, dir)) {
+        char taken[DIRS_PATH_SIZE];
+        char parent[DIRS_PATH_SIZE];
+
+        dirs_copy_path(taken, dir);
+        dirs_find_parent(taken, parent);
+        dir = server_print(ctl, "%s/%s", parent, member_field(root, "scope"));
         server_put_text(ctl, root, "postgresql.data_dir", dir);
     }
     if (locale_check(root) != CTL_OK ||

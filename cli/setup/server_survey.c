@@ -1,170 +1,196 @@
 /*
- * Reads the configuration of a running server, and makes the cluster's settings of it.
+ * Asks a running server whether it can become a cluster, and for its configuration.
+ *
+ * The note keeps these facts until `setup --undo`, and a second run compares them with a new
+ * survey. Another release may do either, so their keys and their form must stay.
  */
-#include <stdio.h>
-#include <string.h>
-
 #include "cli/member.h"
-#include "cli/setup/server.h"
-#include "conf/hba.h"
-#include "conf/pgparams.h"
+#include "cli/setup/server_impl.h"
 
-/* The lines of pg_hba.conf and pg_ident.conf that are no comments. */
-#define WITH_LINES                                                                             \
-    "WITH lines AS (SELECT name, setting AS file, n, CASE WHEN line ~ '\"' THEN line"          \
-    "  ELSE btrim(regexp_replace(line, '\\s+', ' ', 'g')) END AS line FROM pg_settings,"       \
-    " regexp_split_to_table(regexp_replace(pg_read_file(CASE WHEN name IN ('hba_file',"        \
-    "  'ident_file') THEN setting END, 0, 1000000, true), '\\\\\\r?\\n', '', 'g'), '\\r?\\n')" \
-    " WITH ORDINALITY l(line, n) WHERE line !~ '^\\s*(#|$)')"
+#define FORMER "sh" /* The key of the facts for the way back. */
 
-static const char refusals[] = WITH_LINES
-    "SELECT json_build_object('why', (SELECT 'it is a standby; run this command on its primary'"
-    "  WHERE pg_is_in_recovery()"
-    " UNION ALL SELECT format('%s, line %s: %s; correct that, or restart the server if it waits"
-    " for a restart', sourcefile, sourceline, error) FROM pg_file_settings WHERE error <> ''"
-    " UNION ALL SELECT format('%s, line %s: %s; correct that, and reload',"
-    "  current_setting('hba_file'), line_number, error) FROM pg_hba_file_rules"
-    "  WHERE error !~ 'cannot match'"
-    " UNION ALL SELECT file || ' has changed since the server read it; reload the server, and see"
-    " that its clients still work' FROM (SELECT file FROM lines UNION SELECT sourcefile"
-    "  FROM pg_file_settings) f WHERE (pg_stat_file(file)).modification > pg_conf_load_time()"
-    " UNION ALL SELECT format('%s has the line \"%s\", and other nodes lack the file that it"
-    " names; put the content in its place, and reload', file, line) FROM lines"
-    "  WHERE line ~ '^\\s*include(_dir|_if_exists)?\\s|^[^#\"]*[\\s,]@'"
-    " UNION ALL SELECT format('it has a role %s, and the cluster needs that name; rename the role',"
-    "  rolname) FROM pg_roles WHERE rolname IN ('" SERVER_SUPERUSER "', '" SERVER_REPLICATOR "')"
-    " UNION ALL SELECT 'its commits wait for a standby, and the cluster chooses its own; empty"
+/* --- Refusals. A row of such a query says what is wrong, and what to do. --- */
+
+static const char is_standby[] =
+    "SELECT 'it is a standby; run this command on its primary' WHERE pg_is_in_recovery()";
+
+static const char has_wrong_parameter[] =
+    "SELECT format('%s, line %s: %s; correct that, or restart the server if it waits for a"
+    " restart', sourcefile, sourceline, error)"
+    " FROM pg_file_settings WHERE error <> ''";
+
+/* The pattern takes characters of one to four bytes, in hexadecimal digits. A database with another
+ * encoding converts the value for us. */
+static const char has_value_not_in_utf8[] =
+    "SELECT format('%s, line %s: the value is not in UTF-8, as the cluster''s configuration must"
+    " be; convert it, and reload', sourcefile, sourceline)"
+    " FROM pg_file_settings"
+    " WHERE applied AND current_setting('server_encoding') IN ('UTF8', 'SQL_ASCII')"
+    " AND encode(replace(setting, '\\', '')::bytea, 'hex')"
+    "  !~ '^([0-7].|[cd].[89ab].|e.([89ab].){2}|f[0-4]([89ab].){3})*$'";
+
+/* A rule for TLS "cannot match" while the server has none, and that is no mistake. */
+static const char has_wrong_rule[] = "SELECT format('%s, line %s: %s; correct that, and reload',"
+                                     "  current_setting('hba_file'), line_number, error)"
+                                     " FROM pg_hba_file_rules WHERE error !~ 'cannot match'";
+
+static const char has_unread_change[] =
+    "SELECT file || ' has changed since the server read it; reload the server, and see that its"
+    " clients still work'"
+    " FROM (SELECT setting FROM pg_settings WHERE name IN ('hba_file', 'ident_file')"
+    "  UNION SELECT sourcefile FROM pg_file_settings) AS files(file)"
+    " WHERE (pg_stat_file(file, true)).modification > pg_conf_load_time()";
+
+static const char has_our_role[] =
+    "SELECT format('it has a role %s, and the cluster needs that name; rename the role', rolname)"
+    " FROM pg_roles WHERE rolname IN ('" SERVER_SUPERUSER "', '" SERVER_REPLICATOR "')";
+
+static const char waits_for_standby[] =
+    "SELECT 'its commits wait for a standby, and the cluster chooses its own; empty"
     " synchronous_standby_names, and reload'"
-    "  WHERE current_setting('synchronous_standby_names') <> ''"
-    " UNION ALL SELECT 'each replica and backup would get its private key; move the key out of the"
-    " data directory, set ssl_key_file, and reload' FROM current_setting('ssl_key_file') k"
-    "  WHERE current_setting('ssl')::bool"
-    "  AND (k !~ '^/' OR starts_with(k, current_setting('data_directory') || '/')) LIMIT 1))";
+    " WHERE current_setting('synchronous_standby_names') <> ''";
 
-/* pg_settings lacks an application's own parameters, and shows what a role or a session has set. */
-static const char facts_sql[] = WITH_LINES
-    "SELECT json_build_object('port', current_setting('port'),"
+static const char has_key_among_data[] =
+    "SELECT 'each replica and backup would get its private key; move the key out of the data"
+    " directory, set ssl_key_file, and reload'"
+    " FROM current_setting('ssl_key_file') AS file WHERE current_setting('ssl')::bool"
+    " AND (file NOT LIKE '/%' OR starts_with(file, current_setting('data_directory') || '/'))";
+
+static int check_refusals(const struct server *server)
+{
+    static const char *const refusals[] = {
+        is_standby,        has_wrong_parameter, has_value_not_in_utf8, has_wrong_rule,
+        has_unread_change, has_our_role,        waits_for_standby,     has_key_among_data};
+
+    for (size_t i = 0; i < ARRAY_SIZE(refusals); i++) {
+        const struct node *answer = server_ask(
+            server, "postgres",
+            server_print(
+                server->ctl, "SELECT json_build_object('why', (%s LIMIT 1))", refusals[i]));
+
+        if (answer == NULL) {
+            return CTL_FAILED;
+        }
+        if (tree_get(answer, "why") != NULL) {
+            return ctl_error(SERVER_REFUSAL "%s", member_field(answer, "why"));
+        }
+    }
+    return CTL_OK;
+}
+
+/* --- Facts --- */
+
+static const char basics_sql[] =
+    "SELECT json_build_object("
+    " 'port', current_setting('port'),"
     " 'major', current_setting('server_version_num')::int / 10000,"
-    " 'sh', json_build_object('programs', (SELECT setting FROM pg_config WHERE name = 'BINDIR'),"
-    "  'debian', concat(substring(current_setting('config_file'), '^" SERVER_DEBIAN "(.*/.*)/')),"
-    "  'wal_level', current_setting('wal_level'),"
-    "  'max_slots', current_setting('max_replication_slots'),"
-    "  'max_prepared', current_setting('max_prepared_transactions'),"
-    "  'slots', (SELECT concat(string_agg(slot_name, ' ' ORDER BY slot_name))"
-    "   FROM pg_replication_slots WHERE NOT temporary)),"
     " 'certificate', (SELECT current_setting('ssl_cert_file') WHERE current_setting('ssl')::bool),"
     " 'archives', current_setting('archive_mode') <> 'off' AND concat("
     "  current_setting('archive_command'), current_setting('archive_library', true)) <> '',"
-    " 'pg_hba', array(SELECT line FROM lines WHERE name = 'hba_file' ORDER BY n),"
-    " 'pg_ident', array(SELECT line FROM lines WHERE name = 'ident_file' ORDER BY n)"
-    "  || text '" SERVER_SUPERUSER " postgres " SERVER_SUPERUSER "',"
-    " 'slots', (SELECT json_strip_nulls(json_object_agg(slot_name, json_build_object('type',"
-    "  slot_type, 'database', database, 'plugin', plugin))) FROM pg_replication_slots"
-    "  WHERE NOT temporary),"
-    " 'parameters', (SELECT json_object_agg(name, setting) FROM (SELECT DISTINCT ON (name) * FROM ("
-    "  SELECT lower(name), setting, -seqno FROM pg_file_settings WHERE applied"
-    "  UNION SELECT lower(name), setting, -1e8 FROM pg_settings WHERE source = 'command line'"
-    "  UNION SELECT name, wanted::text, -1e9 FROM pg_settings, (SELECT greatest(10, count(*) + 6)"
-    "   FROM pg_replication_slots WHERE NOT temporary) s(wanted) WHERE CASE WHEN name IN"
-    "   ('max_wal_senders', 'max_replication_slots') THEN setting::int < wanted END"
-    " ) a(name, setting, rank) ORDER BY name, rank) p))";
+    " 'slots', (SELECT json_strip_nulls(json_object_agg(slot_name,"
+    "  json_build_object('type', slot_type, 'database', database, 'plugin', plugin)))"
+    "  FROM pg_replication_slots WHERE NOT temporary))";
+
+/* Only the undo of release 0.5.0 reads 'slots' here. */
+static const char former_sql[] =
+    "SELECT json_build_object("
+    " 'programs', (SELECT setting FROM pg_config WHERE name = 'BINDIR'),"
+    " 'debian',"
+    "  coalesce(substring(current_setting('config_file'), '^" SERVER_DEBIAN "(.*/.*)/'), ''),"
+    " 'wal_level', current_setting('wal_level'),"
+    " 'max_slots', current_setting('max_replication_slots'),"
+    " 'max_prepared', current_setting('max_prepared_transactions'),"
+    " 'slots', (SELECT coalesce(string_agg(slot_name, ' ' ORDER BY slot_name), '')"
+    "  FROM pg_replication_slots WHERE NOT temporary))";
+
+/* pg_settings lacks an application's own parameters, and shows what a role or a session has set. */
+static const char parameters_of_files[] =
+    "SELECT DISTINCT ON (lower(name)) lower(name), setting FROM pg_file_settings WHERE applied"
+    " ORDER BY lower(name), seqno DESC";
+
+static const char parameters_of_command_line[] =
+    "SELECT lower(name), setting FROM pg_settings WHERE source = 'command line'";
+
+/* The replicas and their clones get six beside those that are in use. */
+static const char parameters_for_replicas[] =
+    "SELECT name, needed::text FROM unnest(ARRAY['max_wal_senders', 'max_replication_slots']) name,"
+    " (SELECT greatest(10, count(*) + 6) AS needed FROM pg_replication_slots WHERE NOT temporary) s"
+    " WHERE current_setting(name)::int < needed";
+
+static int add_parameters(const struct server *server, struct node *facts)
+{
+    /* A later source wins. */
+    static const char *const sources[] = {
+        parameters_of_files, parameters_of_command_line, parameters_for_replicas};
+    struct tree *tree = &server->ctl->tree;
+    struct node *all = tree_map(tree);
+
+    for (size_t i = 0; i < ARRAY_SIZE(sources); i++) {
+        const char *sql = server_print(
+            server->ctl,
+            "SELECT coalesce(json_object_agg(name, value), '{}') FROM (%s) AS source(name, value)",
+            sources[i]);
+        const struct node *more = server_ask(server, "postgres", sql);
+
+        if (more == NULL) {
+            return CTL_FAILED;
+        }
+        (void)tree_merge(tree, all, more);
+    }
+    tree_sort_map(all);
+    tree_put(tree, facts, "parameters", all);
+    return CTL_OK;
+}
+
+static int add_rules(
+    const struct server *server, struct node *facts, const char *key, const char *parameter)
+{
+    const char *sql = server_print(
+        server->ctl, "SELECT json_build_object('path', current_setting('%s'))", parameter);
+    const struct node *file = server_ask(server, "postgres", sql);
+    struct node *rules;
+
+    if (file == NULL) {
+        return CTL_FAILED;
+    }
+    rules = server_read_rules(server, member_field(file, "path"), member_number(facts, "major"));
+    tree_put(&server->ctl->tree, facts, key, rules);
+    return rules == NULL ? CTL_FAILED : CTL_OK;
+}
 
 struct node *server_survey(const struct server *server)
 {
-    const struct node *answer = server_ask(server, "postgres", refusals);
+    /* The daemon runs as postgres, and logs in through the socket as our superuser. */
+    static const char our_map[] = SERVER_SUPERUSER " postgres " SERVER_SUPERUSER;
+    struct tree *tree = &server->ctl->tree;
+    struct node *facts;
+    struct node *former;
 
-    if (tree_get(answer, "why") != NULL) {
-        (void)ctl_error("the server cannot become a cluster: %s", member_field(answer, "why"));
+    if (check_refusals(server) != CTL_OK) {
         return NULL;
     }
-    return answer == NULL ? NULL : server_ask(server, "postgres", facts_sql);
+    facts = server_ask(server, "postgres", basics_sql);
+    former = server_ask(server, "postgres", former_sql);
+    if (facts == NULL || former == NULL || add_parameters(server, facts) != CTL_OK ||
+        add_rules(server, facts, "pg_hba", "hba_file") != CTL_OK ||
+        add_rules(server, facts, "pg_ident", "ident_file") != CTL_OK) {
+        return NULL;
+    }
+    tree_put(tree, facts, FORMER, former);
+    tree_append(tree_child_mutable(facts, "pg_ident"), tree_string(tree, our_map));
+    if (tree_full(tree)) {
+        (void)ctl_error("out of memory");
+        return NULL;
+    }
+    return facts;
 }
 
-static void put_parameters(const struct server *server, bool keeps_certificate, struct node *root)
+const char *server_former(const struct server *server, const char *name)
 {
-    struct ctl *ctl = server->ctl;
-    const struct node *planned = tree_get(root, "bootstrap.dcs.postgresql.parameters");
-    struct node *shared = planned == NULL ? tree_map(&ctl->tree) : tree_copy(&ctl->tree, planned);
-    struct node *own = tree_map(&ctl->tree);
-    const bool tunes = tree_get(root, "bootstrap.dcs.tuned_for") != NULL;
-    /* initdb writes this shared_buffers, which would win over that of --tune. */
-    const char *left_out = server_print(
-        ctl, " external_pid_file stats_temp_directory wal_level=minimal %s%s%s",
-        keeps_certificate ? "" : "ssl ssl_cert_file ssl_key_file ",
-        member_flag(server->facts, "archives") ? "" : "archive_mode archive_command ",
-        tunes ? "shared_buffers=128MB " : "");
-
-    SERVER_EACH (server->facts, "parameters") {
-        if (!pgparams_is_daemons(at->key) &&
-            strstr(left_out, server_print(ctl, " %s ", at->key)) == NULL &&
-            strstr(left_out, server_print(ctl, " %s=%s ", at->key, at->text)) == NULL) {
-            const bool is_own = server_is_path(at) || text_equal(at->key, "ssl");
-
-            ctl_put_text(ctl, is_own ? own : shared, at->key, at->text);
-        }
-    }
-    server_put(ctl, root, "bootstrap.dcs.postgresql.parameters", shared);
-    server_put(ctl, root, "postgresql.parameters", own);
+    return member_field(tree_get(server->facts, FORMER), name);
 }
 
-static struct node *make_hba(const struct server *server, const struct plan *plan)
+bool server_is_debians(const struct server *server)
 {
-    static const char *const logins[] = {"all " SERVER_SUPERUSER, "replication " SERVER_REPLICATOR};
-    struct tree *tree = &server->ctl->tree;
-    const bool gets_tls = plan->tls != NULL && tree_get(server->facts, "certificate") == NULL;
-    const char *type = plan->tls == NULL ? "host" : "hostssl";
-    const char *line = "local all " SERVER_SUPERUSER " peer map=" SERVER_SUPERUSER;
-    struct node *lines = tree_list(tree);
-    char address[HBA_ADDRESS_SIZE];
-
-    tree_append(lines, tree_string(tree, line));
-    for (uint32_t i = 0; i <= plan->node_count; i++) {
-        const char *from = i == 0 ? "samenet" : hba_address(plan->nodes[i - 1].address, address);
-
-        for (size_t k = 0; k < ARRAY_SIZE(logins) && (i == 0 || !plan->nodes[i - 1].witness); k++) {
-            line = server_print(server->ctl, "%s %s %s scram-sha-256", type, logins[k], from);
-            tree_append(lines, tree_string(tree, line));
-        }
-    }
-    /* Without TLS, `hostssl` has matched no client and `hostnossl` each one. That must stay so. */
-    SERVER_EACH (server->facts, "pg_hba") {
-        line = at->text + strspn(at->text, " \t");
-        if (gets_tls && text_starts_with(line, "hostnossl")) {
-            line = server_print(server->ctl, "host%s", line + strlen("hostnossl"));
-        }
-        tree_append(
-            lines, gets_tls && text_starts_with(line, "hostssl") ? NULL : tree_string(tree, line));
-    }
-    return lines;
-}
-
-void server_shape(const struct server *server, const struct plan *plan, struct node *root)
-{
-    struct ctl *ctl = server->ctl;
-    const struct node *facts = server->facts;
-    const char *file = member_field(facts, "certificate");
-    /* Clients may verify a certificate that somebody has chosen, but hardly Debian's own. */
-    const bool keeps = file[0] != '\0' && (plan->tls == NULL || strstr(file, "-snakeoil") == NULL);
-
-    put_parameters(server, keeps, root);
-    server_put(ctl, root, "bootstrap.dcs.postgresql.pg_hba", make_hba(server, plan));
-    server_put(ctl, root, "bootstrap.dcs.postgresql.pg_ident", tree_get(facts, "pg_ident"));
-    server_put(ctl, root, "bootstrap.dcs.slots", tree_get(facts, "slots"));
-    server_put_text(ctl, root, "postgresql.authentication.superuser.username", SERVER_SUPERUSER);
-    server_put_text(ctl, root, "postgresql.authentication.replication.username", SERVER_REPLICATOR);
-    (void)printf(
-        "The server of %s becomes the primary. Its data, roles and passwords stay.\n"
-        "- It serves until the other nodes have joined, and then restarts once.\n"
-        "- From then on only " PRODUCT_NAME " starts it, and it listens on all addresses.\n"
-        "- pg_dropcluster, or a purge of PostgreSQL's package, would still delete its data.\n"
-        "- It gets the roles " SERVER_SUPERUSER " and " SERVER_REPLICATOR ".\n"
-        "- Its parameters, pg_hba, pg_ident and slots move into the cluster's configuration.\n"
-        "%s%s%s",
-        server->dir,
-        plan->is_synchronous ? "- Commits wait for a replica, as soon as one has its copy.\n" : "",
-        member_flag(facts, "archives") ? "- Each node must be able to archive as it does.\n" : "",
-        keeps ? "- It keeps its certificate. On another node, a client that verifies meets the\n"
-                "  certificate that this other machine has at the same path.\n"
-        : plan->tls != NULL ? "- A client that verifies needs the output of `tls authority`.\n"
-                            : "");
+    return server_former(server, "debian")[0] != '\0';
 }

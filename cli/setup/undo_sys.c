@@ -18,12 +18,14 @@
 #include "cli/setup/passwords_sys.h"
 #include "cli/setup/server.h"
 #include "cli/setup/setup.h"
+#include "conf/backup.h"
 
 #define PATHS_MAX   8
 #define SUFFIX_SIZE 32
 
 struct undo {
     const char *store_dir;
+    const char *bin_dir;                    /* NULL: the settings name none. */
     const char *data_dir;                   /* NULL: it stays. */
     char paths[PATHS_MAX][PLACE_PATH_SIZE]; /* What is moved aside, in this order. */
     size_t count;
@@ -55,6 +57,7 @@ static void find_paths(struct ctl *ctl, const struct node *root, struct undo *un
     char path[PLACE_PATH_SIZE];
 
     undo->count = 0;
+    undo->bin_dir = node_text(tree_get(root, "postgresql.bin_dir"));
     undo->store_dir = store_dir == NULL ? "/var/lib/" PRODUCT_NAME : store_dir;
     /* An unfinished initdb or clone has no record yet. A server that runs without the daemon is
      * Patroni's, or the user's. */
@@ -95,7 +98,38 @@ static enum status name_tablespace(const char *path, const char *name, void *und
     return STATUS_OK;
 }
 
-static bool is_confirmed(struct undo *undo, bool force)
+void undo_name_backups(struct ctl *ctl, const struct node *root)
+{
+    static struct this_node node;
+    const struct node *backups;
+    const char *place;
+    const char *stanza;
+
+    if (root == NULL) {
+        return;
+    }
+    /* An undo must also work with settings that this_node_load() refuses. */
+    node.file.root = tree_copy(&ctl->tree, root);
+    node.postgresql.data_dir = node_text(tree_get(root, "postgresql.data_dir"));
+    backups = tree_get(this_node_stored_config(&node, &ctl->tree), BACKUP_SECTION);
+    stanza = node_text(tree_get(backups, "stanza"));
+    place = node_text(tree_get(backups, "directory"));
+    if (stanza == NULL) {
+        return;
+    }
+    if (place == NULL) {
+        place = "pgbackrest.conf";
+        (void)printf("The backups stay in the repository that %s names", place);
+    } else {
+        (void)printf("The backups stay in %s", place);
+    }
+    (void)printf(
+        ", and this machine adds no more to them.\nA new cluster begins with their data by `setup "
+        "--from-backup %s --stanza %s`.\n",
+        place, stanza);
+}
+
+static void tell_plan(struct undo *undo)
 {
     struct err err;
 
@@ -116,7 +150,6 @@ static bool is_confirmed(struct undo *undo, bool force)
         STATUS_OK) {
         (void)printf("Warning: %s. Any tablespaces stay where they are.\n", err.text);
     }
-    return force || prompt_confirm("Are you sure that this machine is to begin anew?");
 }
 
 /* A directory that is a volume, or a link to one, stays where it is. Its files go. */
@@ -157,11 +190,26 @@ static enum status move_aside(
     return status;
 }
 
-static enum status stop(const struct undo *undo, struct err *err)
+static int stop_server(void *argument)
 {
-    const char *const argv[] = {
-        "sh", "-ec", "p=$(head -1 postmaster.pid); kill -INT $p; tail --pid=$p -f /dev/null", NULL};
-    const struct run halt = {.argv = argv, .user = undo->data_dir, .dir = undo->data_dir};
+    const struct undo *undo = argument;
+    const struct conf_postgresql conf = {.bin_dir = undo->bin_dir};
+    char programs[THIS_NODE_PATH_SIZE];
+    struct err err;
+
+    if (!this_node_find_programs(&conf, server_read_version(undo->data_dir), programs)) {
+        return ctl_error("this machine has no pg_ctl for the data in \"%s\"", undo->data_dir);
+    }
+    if (server_stop(programs, undo->data_dir, SERVER_WAIT_SECONDS, false, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return CTL_OK;
+}
+
+static enum status stop(struct undo *undo, struct err *err)
+{
+    const struct run halt = {
+        .work = stop_server, .argument = undo, .user = undo->data_dir, .dir = undo->data_dir};
     const enum status status = place_stop(PRODUCT_NAME, err);
 
     if (this_node_runs(undo->store_dir)) {
@@ -181,7 +229,7 @@ static enum status stop(const struct undo *undo, struct err *err)
         undo->data_dir);
 }
 
-int undo_setup(struct ctl *ctl, bool force)
+int undo_setup(struct ctl *ctl, enum undo_consent consent)
 {
     static struct undo undo;
     const time_t now = time(NULL);
@@ -208,7 +256,12 @@ int undo_setup(struct ctl *ctl, bool force)
         text_equal(
             member_field(tree_get(root, "postgresql.authentication.replication"), "username"),
             SERVER_REPLICATOR);
-    if (!is_confirmed(&undo, force)) {
+    tell_plan(&undo);
+    if (consent != UNDO_AGREED) {
+        undo_name_backups(ctl, root);
+    }
+    if (consent == UNDO_ASKS &&
+        !prompt_confirm("Are you sure that this machine is to begin anew?")) {
         return CTL_FAILED;
     }
     status = stop(&undo, &err);

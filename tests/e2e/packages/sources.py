@@ -155,6 +155,9 @@ def test_debian_leaves_the_server_alone_until_it_is_given_back(hosts, shop):
     started = sql(n1, STARTED)
     succeed(n1, "systemctl restart postgresql; dpkg-reconfigure postgresql-15")  # Like an update.
     assert n1.machine.service("ActiveState", UNIT) == "inactive"
+    n1.run("systemctl", "start", UNIT)  # This fails. The timer pg_dump@ tries it too.
+    assert " online" in succeed(n1, "pg_lsclusters")
+    assert "still running" in one_server.refuse(n1, "pg_dropcluster 15 main")
     assert sql(n1, STARTED) == started
 
     succeed(n1, UNDO, "y\n")

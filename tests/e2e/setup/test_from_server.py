@@ -32,7 +32,7 @@ OF_THE_CLUSTER = set("""
     primary_slot_name ssl_cert_file ssl_key_file archive_mode archive_command restore_command
     archive_timeout shared_buffers effective_cache_size maintenance_work_mem
     max_parallel_workers max_parallel_workers_per_gather max_parallel_maintenance_workers
-    wal_retrieve_retry_interval recovery_init_sync_method
+    wal_retrieve_retry_interval recovery_init_sync_method log_line_prefix
     wal_buffers shared_memory_size shared_memory_size_in_huge_pages
 """.split())
 
@@ -282,7 +282,8 @@ def test_after_a_purge_the_server_starts_and_takes_writes():
     with one_server.machines("n1") as (n1,):
         succeed(n1, manual.here("pgbatonctl setup n1=10.0.0.1 --tls"))
         one_server.wait_for_role([n1], "Leader")
-        succeed(n1, f"systemctl stop pgbaton; sh {next(ROOT.glob('debian/*postrm'))} purge")
+        succeed(n1, "systemctl stop pgbaton; sh -s purge",
+                next(ROOT.glob("debian/*postrm")).read_text())
         way_out = manual.lines(manual.section("install", "Remove pgbaton"))
         succeed(n1, " ".join((*one_server.AS_POSTGRES, "sh -e")),
                 "\n".join(("cd /var/lib/postgresql/15/ha", *way_out)))
