@@ -479,7 +479,7 @@ static void note_full_disk(struct local *local)
 
 static bool has_filled_disk(const struct local *local, const struct run_result *result)
 {
-    return local->clone->old == OLD_KEPT &&
+    return local->clone->old == OLD_KEPT && !clone_meets_damage(local) &&
            (strstr(result->errors, "No space left on device") != NULL ||
             strstr(result->errors, "Disk quota exceeded") != NULL);
 }
@@ -1307,6 +1307,12 @@ void clone_note_end(struct local *local)
     may_serve =
         local->clone->is_reinit && !local->closing && !atomic_load(&local->clone->is_cancelled);
     job_submit(JOB_NEW(local, work_restore, after_restore, may_serve));
+}
+
+bool clone_meets_damage(const struct local *local)
+{
+    return local->clone != NULL && !local->clone->is_custom &&
+           local->clone->damaged_file[0] != '\0';
 }
 
 bool clone_is_restoring(const struct local *local)

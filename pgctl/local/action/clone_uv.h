@@ -40,6 +40,9 @@ void clone_note_end(struct local *local);
  * would decide for a node without data. */
 bool clone_is_restoring(const struct local *local);
 
+/* True if pg_basebackup has met a damaged page. It will fail at its end, so the old files stay. */
+bool clone_meets_damage(const struct local *local);
+
 /* Call this when the facts have the result of a look at the data directory. */
 void clone_note_look(struct local *local);
 

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_old_sys.h"
+#include "pgctl/local/action/clone_uv.h"
 #include "pgctl/local/core/job_uv.h"
 
 #define EVERY_MS 100
@@ -48,7 +49,7 @@ void make_room_tick(struct local *local)
     struct make_room *state = local->make_room;
     const bool copies = local->busy && local->action.kind == PG_ACTION_CLONE && local->run != NULL;
 
-    if (!copies || !local->action.is_reinit || state->is_running) {
+    if (!copies || !local->action.is_reinit || state->is_running || clone_meets_damage(local)) {
         return;
     }
     if (state->action_id != local->action.id) {

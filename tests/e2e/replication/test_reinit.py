@@ -121,6 +121,24 @@ def test_the_old_files_go_before_the_disk_is_full_and_the_clone_goes_on():
 
 
 @pytest.mark.long
+def test_the_old_files_do_not_make_room_for_a_copy_that_has_met_a_damaged_page():
+    with Lab(names=("n1", "n2"), volumes={"postgres": 400}) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        primary, node = lab.node(lab.wait_for_primary()), lab.node(*lab.replicas())
+        for path in primary.data.glob("base/*/2609"):  # pg_description, in each database.
+            with path.open("r+b") as table:
+                table.seek(4000)
+                table.write(b"damage")
+        node.change_settings({"postgresql": {"basebackup": {"max-rate": "2M"}}})
+        lab.ctl("reload", node.name, "--force")
+        lab.ctl("reinit", node.name, "--force")
+        lab.wait_for(lambda: len(list(node.data.glob("*/base/*"))) > 1, "the second database")
+        (node.home / "ballast").write_bytes(bytes(shutil.disk_usage(node.home).free - 35 * MB))
+        lab.wait_for(lambda: "the old files are back" in node.log.read_text(), "the old files")
+
+
+@pytest.mark.long
 @pytest.mark.parametrize("end", ["kill_node", "stop_daemon"])
 def test_a_restart_during_reinit_does_not_bring_the_old_data_back(lab, end):
     node = lab.node(lab.replicas()[0])
