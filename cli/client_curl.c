@@ -31,6 +31,7 @@ struct client {
      * each connection. On a slow machine that outlasts CONNECT_TIMEOUT_MS. So it is left out until
      * a certificate is refused without it. */
     bool needs_directory;
+    bool lacks_tls; /* See client_lacks_tls(). */
 };
 
 /* What a running request collects. */
@@ -335,7 +336,7 @@ static const char *hint(CURLcode code, const char *url)
     }
     switch ((int)code) {
     case CURLE_PEER_FAILED_VERIFICATION:
-        return "; name the authority that signed it in ctl.cacert, or use -k";
+        return "; name the authority that signed it with --cacert or in ctl.cacert, or use -k";
     case CURLE_SSL_CONNECT_ERROR:
     case CURLE_OPERATION_TIMEDOUT:
         return is_tls ? "; if the node speaks plain HTTP, write http://" : "";
@@ -418,6 +419,11 @@ static enum status call(
     }
     status = perform(curl, request, &exchange, message, err);
     client->needs_directory = client->needs_directory || exchange.is_unverified;
+    if (exchange.is_unverified) {
+        client->lacks_tls = true;
+    } else if (status == STATUS_OK) {
+        client->lacks_tls = answer->code == 403 && strstr(answer->body, "tls.plain_http") != NULL;
+    }
 
 out:
     curl_slist_free_all(known);
@@ -464,6 +470,11 @@ enum status client_call(
         curl_easy_cleanup(curl);
     }
     return status;
+}
+
+bool client_lacks_tls(const struct client *client)
+{
+    return client->lacks_tls;
 }
 
 void client_answer_deinit(struct client_answer *answer)

@@ -64,6 +64,9 @@ MUST_CHECK enum status client_call(
     struct client *client, const struct client_request *request, struct client_answer *answer,
     struct err *err);
 
+/* True if the last node that was reached demands TLS, or has a certificate that is not trusted. */
+bool client_lacks_tls(const struct client *client);
+
 void client_answer_deinit(struct client_answer *answer);
 
 #endif

@@ -182,6 +182,7 @@ int main(int argc, char **argv)
 {
     const char *file = file_from_environment();
     const char *hosts = NULL;
+    const char *cacert = NULL;
     bool insecure = false;
     bool version = false;
     const struct options_spec specs[] = {
@@ -192,6 +193,7 @@ int main(int argc, char **argv)
             "hosts", 'd', &hosts, "URL[,URL...]", "ask these nodes, and not those of the settings"),
         OPTION_VALUE("dcs-url", 0, &hosts, "URL", NULL),
         OPTION_VALUE("dcs", 0, &hosts, "URL", NULL),
+        OPTION_VALUE("cacert", 0, &cacert, "FILE", "trust this certificate authority (CA)"),
         OPTION_FLAG("insecure", 'k', &insecure, "accept any certificate"),
         OPTION_FLAG("version", 0, &version, "print the version of this program"),
     };
@@ -219,6 +221,10 @@ int main(int argc, char **argv)
     }
     if (asks_for_help(argc - first, argv + first)) {
         return explain(command, argc - first, argv + first);
+    }
+    /* The variable wins over the file, also for a command that reads its settings again. */
+    if (cacert != NULL && setenv("PGBATON_CTL_CACERT", cacert, 1) != 0) {
+        return ctl_error("out of memory");
     }
     return run(command->run, file, hosts, insecure, argc - first, argv + first);
 }

@@ -72,7 +72,8 @@ static const struct options_spec *find(const struct options_spec specs[], size_t
 /* The options of the program itself. People write them behind the command, too. */
 static void explain_unknown(const char *command, const char *typed)
 {
-    static const char *const early[] = {"-c", "--config-file", "-d", "--hosts", "-k", "--insecure"};
+    static const char *const early[] = {"-c", "--config-file", "-d",      "--hosts",
+                                        "-k", "--insecure",    "--cacert"};
 
     for (size_t i = 0; i < ARRAY_SIZE(early); i++) {
         if (text_starts_with(typed, early[i])) {

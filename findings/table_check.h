@@ -120,8 +120,7 @@ ROW(RESTART_PENDING, OUTLOOK, WARNING, 0,
     "new settings wait for a restart of PostgreSQL", "{first}" CTL("restart {scope} {name}"))
 
 TOPIC(CHECK_CLUSTER, "Only in `check`: what the nodes answer")
-ROW(NO_NODE_ANSWERS, CHECK_CLUSTER, WRONG, OUTAGE,
-    "{why}", "start the daemons: `systemctl start pgbaton` on each node")
+ROW(NO_NODE_ANSWERS, CHECK_CLUSTER, WRONG, OUTAGE, "{why}", "{advice}")
 ROW(SCOPE_DIFFERS, CHECK_CLUSTER, WRONG, OUTAGE, "{why}", "correct `scope` in the settings")
 ROW(PRIMARY_IMPAIRED, CHECK_CLUSTER, WRONG, OUTAGE,
     "{what_it_does_not_do}", "the line about this member says why")

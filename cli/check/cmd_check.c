@@ -204,10 +204,17 @@ static void look_at_cluster(struct look *look, const char *name, uint32_t node_c
         look_at_proxy(look, view);
     } else if (is_new && cluster == NULL) {
         check_ok(&look->check, "cluster", "", "no daemon answers yet");
+    } else if (cluster != NULL) {
+        check_find(&look->check, "cluster", "", FINDING_SCOPE_DIFFERS, err.text);
+    } else if (look->ctl->client != NULL && client_lacks_tls(look->ctl->client)) {
+        check_find(
+            &look->check, "cluster", "", FINDING_NO_NODE_ANSWERS, err.text,
+            "that daemon runs: save what `pgbatonctl tls authority` prints on a node as ca.crt, "
+            "and run `pgbatonctl -d https://HOST --cacert ca.crt check`");
     } else {
         check_find(
-            &look->check, "cluster", "",
-            cluster != NULL ? FINDING_SCOPE_DIFFERS : FINDING_NO_NODE_ANSWERS, err.text);
+            &look->check, "cluster", "", FINDING_NO_NODE_ANSWERS, err.text,
+            "start the daemons: `systemctl start pgbaton` on each node");
     }
 }
 

@@ -1495,6 +1495,20 @@ def test_certificates_are_checked_unless_that_is_switched_off(cluster):
     assert well(cluster.ctl("list")) == TABLE
 
 
+def test_check_tells_a_node_that_demands_tls_from_one_that_is_down(cluster):
+    cluster.answer_all("GET /cluster", 403, "this call needs TLS (tls.plain_http)")
+    said = cluster.ctl("-d", cluster["n1"].url, "check").stdout
+    assert "--cacert" in said and "systemctl" not in said
+
+
+def test_the_option_that_check_advises_makes_a_certificate_trusted(cluster):
+    server = make_certificate(cluster.folder, "server")
+    secure(cluster, server)
+    said = cluster.ctl("-d", cluster["n1"].url, "check").stdout
+    assert "--cacert" in said and "systemctl" not in said
+    assert well(cluster.ctl("-d", cluster["n1"].url, "--cacert", str(server[0]), "list")) == TABLE
+
+
 def test_a_certificate_of_our_own_is_shown_to_nodes_that_ask(cluster):
     server = make_certificate(cluster.folder, "server")
     client = make_certificate(cluster.folder, "client")
