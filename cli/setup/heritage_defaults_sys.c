@@ -6,6 +6,7 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/number.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
 
@@ -52,22 +53,44 @@ static void put(struct pgconf *conf, const char *name, const char *value)
     tree_put(conf->tree, conf->parameters, name, tree_string(conf->tree, value));
 }
 
+static void add_of_control_file(const struct controldata *control, struct pgconf *conf)
+{
+    const struct {
+        const char *name;
+        uint32_t value;
+        uint32_t least; /* A single server may have had less than a cluster needs. */
+    } limits[] = {
+        {"max_connections",           control->max_connections,           25},
+        {"max_locks_per_transaction", control->max_locks_per_transaction, 32},
+        {"max_prepared_transactions", control->max_prepared_transactions, 0 },
+        {"max_wal_senders",           control->max_wal_senders,           10},
+        {"max_worker_processes",      control->max_worker_processes,      2 },
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
+        put(conf, limits[i].name, DIRS_PATH("%" PRIu64, u64_max(limits[i].value, limits[i].least)));
+    }
+    if (control->is_logical) {
+        put(conf, "wal_level", "logical");
+    }
+    if (control->track_commit_timestamp) {
+        put(conf, "track_commit_timestamp", "on");
+    }
+}
+
 enum status heritage_add_defaults(
     const struct recovery *recovery, const char *locale, struct pgconf *conf, struct err *err)
 {
     static const char *const guesses[] = {
         "timezone", "datestyle", "default_text_search_config", "lc_monetary", "shared_buffers"};
-    struct controldata control;
 
-    if (add_of_initdb(recovery, locale, conf, err) != STATUS_OK ||
-        server_read_control(recovery->programs, recovery->dir, &control, err) != STATUS_OK) {
+    if (add_of_initdb(recovery, locale, conf, err) != STATUS_OK) {
         return err->status;
     }
-    put(conf, "max_prepared_transactions",
-        DIRS_PATH("%" PRIu32, control.max_prepared_transactions));
+    add_of_control_file(&recovery->of_backup, conf);
     (void)printf(
-        "Warning: the backup has no postgresql.conf. Its control file tells "
-        "max_prepared_transactions.\nWhat else that file has set is unknown, such as memory and "
+        "Warning: the backup has no postgresql.conf. Its control file tells limits such as "
+        "max_connections.\nWhat else that file has set is unknown, such as memory and "
         "shared_preload_libraries. The defaults of\ninitdb on this machine take its place. Correct "
         "them with `edit-config -p`, above all these:\n");
     for (size_t i = 0; i < ARRAY_SIZE(guesses); i++) {

@@ -107,6 +107,10 @@ static bool get_switches(const char *text, struct controldata *control)
     control->wal_log_hints = text_equal(value, "on");
     control->is_minimal =
         find_value(text, "wal_level setting", value) && text_equal(value, "minimal");
+    control->is_logical =
+        find_value(text, "wal_level setting", value) && text_equal(value, "logical");
+    control->track_commit_timestamp =
+        find_value(text, "track_commit_timestamp setting", value) && text_equal(value, "on");
     if (!get_u32(text, "Data page checksum version", &checksum_version)) {
         return false;
     }

@@ -35,6 +35,8 @@ struct controldata {
     uint32_t segment_bytes;
     uint32_t page_bytes; /* Of WAL. */
     bool is_minimal;     /* That is its wal_level, so it cannot start as a standby. */
+    bool is_logical;     /* That is its wal_level. */
+    bool track_commit_timestamp;
     bool wal_log_hints;
     bool data_checksums;
     /* A standby must not be started with lower values than these. */

@@ -55,6 +55,8 @@ def test_a_server_of_debian_gets_the_defaults_of_initdb(machines):
     said = succeed(new, f"TZ=Asia/Tokyo {LOST}")
     await_primary(new)
     assert sql(new, SEARCH, "SHOW timezone").split() == ["1", "Europe/Berlin"]
+    assert show(new, "max_connections max_locks_per_transaction max_wal_senders wal_level"
+                     " track_commit_timestamp") == ["130", "99", "10", "logical", "on"]
     for words in ("is unknown", "timezone = 'Europe/Berlin'", "not tell who may log in",
                   "not tell the old port"):
         assert words in said, said
