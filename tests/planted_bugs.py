@@ -1561,7 +1561,7 @@ MUTANTS: list[tuple[str, ...]] = [
     ("backup-foreign-stanza", "the stanza of another database is taken over",
      "backup/catalogue.c", ": BACKUPS_FOREIGN;", ": BACKUPS_INHERITED;"),
     ("backup-expires-after-restore", "the backup for a second restore may expire",
-     "backup/catalogue.c", "+ 7 * DAY_MS) {", "+ 0 * DAY_MS) {"),
+     "backup/retention.c", "+ 7 * BACKUPS_DAY_MS) {", "+ 0 * BACKUPS_DAY_MS) {"),
     ("backup-own-command", "backup enable accepts any archive_command", "cli/backup/enable.c",
      "command == NULL || is_daemons(job, command)", "true || is_daemons(job, command)"),
     ("backup-unshared", "backup enable waits for no other node", "cli/backup/enable.c",
