@@ -13,6 +13,7 @@ RUN apt-get update \
 COPY Makefile ./
 COPY tests/lint/warnings.txt tests/lint/
 COPY api api
+COPY backup backup
 COPY base base
 COPY cli cli
 COPY conf conf

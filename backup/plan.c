@@ -227,6 +227,10 @@ static void find_reach(struct planner *planner)
     struct backups_reach *reach = &plan->reach;
 
     *reach = reach_of(planner, plan->backup, last_lsn);
+    if (!reach->has_gap &&
+        reach->end.lsn <= last_lsn) { /* Only later WAL tells a gap from the end. */
+        *reach = reach_of(planner, plan->backup, UINT64_MAX);
+    }
     reach->has_gap = (reach->has_gap || plan->is_cut) && reach->end.lsn <= last_lsn;
     if (planner->target->kind == BACKUPS_TO_LATEST) {
         reach->has_gap |= plan->timeline == plan->present && reach->end.lsn <= source->written_lsn;

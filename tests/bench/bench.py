@@ -7,6 +7,7 @@ build/bench/details.md. A scenario that fails is part of the result.
 With --production it measures the conditions of a large server instead; see production.py.
 With --application it measures what real drivers and pools see; see `--application --help`.
 With --backups it measures backups and restores; see `--backups --help`.
+With --segments it measures a restore from large archives.
 """
 
 import argparse
@@ -37,6 +38,7 @@ import machine  # noqa: E402
 import production  # noqa: E402
 import report  # noqa: E402
 import scenarios  # noqa: E402
+import segments  # noqa: E402
 import systems  # noqa: E402
 
 OUT = lab.ROOT / "build/bench"
@@ -221,6 +223,8 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     if "--application" in sys.argv:
         return application.main([word for word in sys.argv[1:] if word != "--application"], PAGE)
+    if "--segments" in sys.argv:
+        return segments.main([word for word in sys.argv[1:] if word != "--segments"])
     if "--backups" in sys.argv:
         return backups.main([word for word in sys.argv[1:] if word != "--backups"], PAGE)
     options = arguments()

@@ -1,4 +1,5 @@
-"""Fails for a circle of calls that crosses folders, and for a call that goes up in pgctl/local/.
+"""Fails for a circle of calls that crosses folders, and for a call that goes up in pgctl/local/
+or from backup/.
 
 It reads the objects with nm, because the includes do not show a call that a shared header declares.
 A file calls another one if it names a function or a variable of it. A call through a pointer that
@@ -16,6 +17,10 @@ import sys
 LOCAL = "pgctl/local"
 LAYERS = {LOCAL: 6, f"{LOCAL}/action": 5, f"{LOCAL}/scan": 4, f"{LOCAL}/monitor": 3,
           f"{LOCAL}/slots": 3, f"{LOCAL}/service": 2, f"{LOCAL}/core": 1}
+
+# backup/ lies below pgctl/ and cli/. Of pgctl/ it uses only PostgreSQL's pure formats.
+BELOW_BACKUP = ("backup/", "base/", "conf/", "findings/list.c", "findings/render.c",
+                "pgctl/format/", "pgctl/position.c")
 
 # For each file: the files that it calls, with the names that it uses of each.
 Calls = dict[str, dict[str, list[str]]]
@@ -77,6 +82,8 @@ def take_calls_up(calls: Calls) -> list[str]:
             low, high = LAYERS.get(folder(caller)), LAYERS.get(folder(callee))
             if low and high and low < high:
                 faults.append(f"{take_out(calls, caller, callee)}, up from layer {low} to {high}")
+            elif caller.startswith("backup/") and not callee.startswith(BELOW_BACKUP):
+                faults.append(f"{take_out(calls, caller, callee)}, up from backup/")
     return faults
 
 
