@@ -257,6 +257,8 @@ bootstrap:
       #directory: /srv/backup
       # This many full backups are kept, with all later backups and WAL. Without it, pgbackrest.conf says what expires. (1..9999999; reload)
       #keep: 2
+      # A restore can go back at least this many days, even if that takes more full backups than auto_backup.keep. These expire early if their volume is nearly full. `setup` sets 7. (0..36500; default 0; reload)
+      #keep_days: 0
       # A backup is due this often. (10..31536000; default 24h; reload)
       #every: 24h
       # Backups are due at this time of day, in UTC, and in steps of auto_backup.every from it. (default 02:00; reload)
@@ -279,7 +281,7 @@ bootstrap:
   initdb: [{encoding: UTF8}, data-checksums]
   # Up to PostgreSQL 15 any user can crash all replicas with a logical message of 1 GB. With true, initdb is followed by a change of the catalogue that limits messages to 256 MB. (default false; new cluster)
   #limit_logical_messages: false
-  # These lines come before those of the pg_hba.conf that initdb made. (new cluster)
+  # These lines come before those of the pg_hba.conf that initdb made. In a standby cluster only the rejects and the logins of the nodes come before the lines of the source. (new cluster)
   pg_hba: ["host replication replicator 10.0.0.0/24 scram-sha-256", "host all all 10.0.0.0/24 scram-sha-256"]
   # These roles are made in a new cluster. Each name has a password and options of CREATE ROLE. (new cluster)
   #users: {app: {password: secret, options: [createdb]}}
