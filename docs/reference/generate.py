@@ -216,6 +216,7 @@ CLAUSES = {
     "stop it{how}": "stop it", "{first}put": "put", "{first}`": "`", "{in}": " in ",
     "{of_role}": ' of the role "{role}"', "locale{name}": 'locale "{name}"',
     "{pause}": "the cluster is paused, and its", "{begin_or_end}": "begin",
+    "repo{*number}": "repo2", "--repo={number}": "--repo=2",
     "{alternative}": "start a node that can take over", "{reload}": "systemctl reload pgbaton",
 }
 
@@ -255,8 +256,8 @@ def findings_page() -> str:
     in_check = {code: f"; {own.lower()} in `check`"
                 for code, _, level, own in shared.findall(source) if own != level}
     source = shared.sub(r"ROW(\1, \2, \3,", source)
-    rows = re.findall(rf"^ROW\((\w+), (\w+), (\w+), ([\w |]+),({STRINGS}),({STRINGS})\)$", source,
-                      re.MULTILINE)
+    rows = re.findall(rf"^ROW\((\w+), (\w+), (\w+), ([\w |]+),({STRINGS}),({STRINGS})\)$(?!\n )",
+                      source, re.MULTILINE)
     if len(rows) != source.count("\nROW("):
         raise ValueError("a row of findings/table.h has another form than the others")
     parts = [FINDINGS_HEAD]

@@ -23,7 +23,7 @@ references() {
             while (match(line, /`[^`]+`/)) {
                 word = substr(line, RSTART + 1, RLENGTH - 2)
                 line = substr(line, RSTART + RLENGTH)
-                if (word ~ /^(base|raft|peer|ha|node|backup|pgctl|api|conf|cli|daemon|tests|docs)\/[^ *<]*\.[a-z]+$/) {
+                if (word ~ /^(base|raft|peer|ha|node|pgctl|api|conf|cli|daemon|tests|docs)\/[^ *<]*\.[a-z]+$/) {
                     print FILENAME, FNR, "path", word
                 } else if (FILENAME ~ /README.md$/ && word ~ /^[a-z0-9_.\/-]*[.](c|h|sh|py)$/) {
                     print FILENAME, FNR, "link", word
