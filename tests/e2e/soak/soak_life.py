@@ -70,7 +70,8 @@ def grow_old(lab, going_on):
         lab.wait_until_synchronous()
     back_up(lab)
     # A new primary waits a minute, so on a shorter schedule a change of primary makes one overdue.
-    lab.patch_config({"auto_backup": {"every": 600, "full_every": 1200}})
+    # With keep_days no backup would expire during the run.
+    lab.patch_config({"auto_backup": {"every": 600, "full_every": 1200, "keep_days": None}})
 
 
 def in_background(lab, command):
