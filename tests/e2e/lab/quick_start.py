@@ -12,12 +12,19 @@ import subprocess
 
 import shipped
 from empty_machine import AS_THE_SERVICE, SETTINGS, Machine, install, read_code
-from lab import PASSWORD, PATIENCE, POSTGRES_PROGRAMS, Lab
+from lab import PASSWORD, PATIENCE, POSTGRES_PROGRAMS, Lab, dsn
 from repository import Repository
 
 
 class QuickStartLab(Lab):
-    """set_up() makes the cluster. Outsiders are machines without settings."""
+    """set_up() makes the cluster. Outsiders are machines without settings.
+
+    The cluster begins with the programs in `postgresql`. Each machine also has those of PG.
+    """
+
+    def __init__(self, *arguments, postgresql: pathlib.Path = POSTGRES_PROGRAMS, **options) -> None:
+        self.postgresql = postgresql
+        super().__init__(*arguments, **options)
 
     def _configure(self, daemon, dcs):
         assert not dcs, "the quick start takes no configuration; use edit-config"
@@ -30,20 +37,56 @@ class QuickStartLab(Lab):
         node.machine = machine
         node.settings_file = machine.root / SETTINGS
         node.home = machine.root / "var/lib/postgresql"
-        self.repository = Repository(prepare(machine), "demo")
+        self.repository = Repository(prepare(machine, self.postgresql), "demo")
 
-    def set_up(self, *options):
-        first, *others = self.nodes
-        setup = self.invite(
-            first, [*shipped.setup_command(), "--cluster", "demo", *options], others)
-        shipped.trust(self, self.ctl("tls", "authority", on=first).stdout)
-        for node in self.nodes.values():
-            node.change_settings(
-                {"postgresql": {"authentication": {"superuser": {"password": PASSWORD}}}})
+    def set_up(self, *options, has_backups=True):
+        command = shipped.setup_command()
+        if not has_backups:
+            command = [word for word in command if word not in ("--backup", shipped.BACKUP)]
+        major = major_version(self.postgresql)
+        if major != major_version():
+            command += ["--postgresql", major]
+        setup = self._invite_all([*command, *options])
+        self._write_the_labs_password()
         self.start()
         finish(setup)
         self.wait_until_synchronous()
-        assert (self.node(first).data / "PG_VERSION").read_text().strip() == major_version()
+        for node in self.nodes.values():
+            assert (node.data / "PG_VERSION").read_text().strip() == major
+
+    def set_up_from_backup(self) -> None:
+        """Makes the cluster anew after all its machines have burnt."""
+        command = shipped.setup_command()
+        command[command.index("--backup")] = "--from-backup"
+        setup = self._invite_all([*command, "--lost", "--force"])
+        self.start()
+        finish(setup)
+        self.wait_until_synchronous()
+        # `setup` has written a new password into the data, so the settings alone cannot change it.
+        primary = self.node(self.wait_for_primary())
+        password = primary.read_settings()["postgresql"]["authentication"]["superuser"]["password"]
+        self.sql(f"{dsn(primary.address)} password={password}",
+                 "ALTER ROLE CURRENT_USER PASSWORD %s", PASSWORD)
+        self._write_the_labs_password()
+        self.ctl("reload", "--force")
+        self.wait_until_replicated(replayed=True)
+
+    def _invite_all(self, command: list[str]) -> subprocess.Popen:
+        first, *others = self.nodes
+        setup = self.invite(first, [*command, "--cluster", "demo"], others)
+        shipped.trust(self, self.ctl("tls", "authority", on=first).stdout)
+        return setup
+
+    def _write_the_labs_password(self) -> None:
+        for node in self.nodes.values():
+            node.change_settings(
+                {"postgresql": {"authentication": {"superuser": {"password": PASSWORD}}}})
+
+    def make_empty_machine(self) -> Machine:
+        """It has the programs and the repository, and runs on the host of the clients."""
+        machine = Machine(self.net, "client", self.dir / "empty-machine", self.programs)
+        prepare(machine, self.postgresql)
+        return machine
 
     def invite(self, host, command, guests):
         """Runs `join` on the guests, with the code that the command shows. Returns its process."""
@@ -65,7 +108,7 @@ class QuickStartLab(Lab):
             machine, settings = node.machine, node.read_settings()
             if machine.holder.poll() is not None:
                 machine.boot()
-                prepare(machine)
+                prepare(machine, self.postgresql)
             node.data, node.raft = (self.outside(node.name, settings[section]["data_dir"])
                                     for section in ("postgresql", "raft"))
             # The shell drops the path of the settings that Lab adds, which is that from outside.
@@ -85,25 +128,28 @@ class QuickStartLab(Lab):
         return on, self._inside(self.node(on), "pgbatonctl")
 
 
-def major_version():
-    said = subprocess.check_output([POSTGRES_PROGRAMS / "postgres", "--version"], text=True)
+def major_version(programs=POSTGRES_PROGRAMS):
+    said = subprocess.check_output([programs / "postgres", "--version"], text=True)
     return re.search(r"\d+", said)[0]
 
 
-def leave_only(machine, folder, name, source):
-    """In this folder the machine sees nothing but `source`, under that name."""
+def leave_only(machine, folder, sources):
+    """In this folder the machine sees nothing but the `sources`, each under its name."""
     own = machine.root / folder
-    (own / name).mkdir(parents=True, exist_ok=True)
+    for name, source in sources.items():
+        (own / name).mkdir(parents=True, exist_ok=True)
+        assert machine.run("mount", "--bind", str(source), str(own / name)) == (0, "")
     shutil.copymode(f"/{folder}", own)
-    assert machine.run("mount", "--bind", str(source), str(own / name)) == (0, "")
     assert machine.run("mount", "--rbind", str(own), f"/{folder}") == (0, "")
 
 
-def prepare(machine):
+def prepare(machine, postgresql=POSTGRES_PROGRAMS):
     """Returns the volume for backups."""
-    leave_only(machine, "usr/lib/postgresql", major_version(), POSTGRES_PROGRAMS.parent)
-    if not POSTGRES_PROGRAMS.is_relative_to("/usr/lib"):  # Other builds have their socket in /tmp.
-        leave_only(machine, "tmp", machine.root.parent.name, machine.root.parent)
+    builds = {major_version(each): each.parent for each in {postgresql, POSTGRES_PROGRAMS}}
+    leave_only(machine, "usr/lib/postgresql", builds)
+    # Builds other than Debian's have their socket in /tmp.
+    if not all(build.is_relative_to("/usr/lib") for build in builds.values()):
+        leave_only(machine, "tmp", {machine.root.parent.name: machine.root.parent})
     return shipped.prepare_machine(machine)
 
 

@@ -1,8 +1,12 @@
 """The life of the cluster that the quick start makes; see `make life`.
 
 After each step the cluster is whole, each node has each acknowledged row, and a restore to a random
-moment that `list` promises has exactly the rows of that moment. SEED chooses the order, the nodes
-and the moments. Each of the LAPS has every step once. STEPS names the steps of a lap, in order.
+moment that `list` promises has exactly the rows of that moment. That restore runs on an empty
+machine, which has only the repository. In the end all machines are lost, and new ones take over.
+
+SEED chooses the order, the nodes and the moments. With an odd SEED the backups begin only after a
+switchover. With a multiple of three the cluster begins with PostgreSQL 13, and is upgraded once.
+Each of the LAPS has every step once. STEPS names the steps of a lap, in order.
 With ARCHIVE=slow the archive needs three seconds for each segment.
 
 To add a command, write a function with @step.
@@ -23,14 +27,17 @@ import disturbances
 import ledger
 import shipped
 import slow_archive
+import upgrade_by_hand
 from lab import POSTGRES_PROGRAMS, merge, own_by_postgres
 from pgbackrest import back_up
-from quick_start import QuickStartLab, finish
+from quick_start import QuickStartLab, finish, major_version
 from repository import AS_POSTGRES, archive_a_segment
+from test_backup_upgrade import programs_of
 from test_standby_cluster import follow, go_to_other_site
 
 SEED = int(os.environ.get("SEED") or 1)
 LAPS = int(os.environ.get("LAPS") or 1)
+OLDEST = "13"  # The version of PostgreSQL from which a life is upgraded.
 COPY = "/var/lib/postgresql/copy"
 IN_MEMORY = "X-mount.mkdir,size=1g,mode=700,uid=postgres,gid=postgres"
 FAR = "far"  # The machine of the second site.
@@ -49,16 +56,21 @@ def moment_of(text):
 
 
 class Life:
-    def __init__(self, lab):
+    def __init__(self, lab, has_backups):
         self.lab, self.ledger, self.chance = lab, ledger.Ledger(), random.Random(SEED)
         self.restores = self.damages = 0
-        lab.set_up()
+        self.empty_machine = lab.make_empty_machine()
+        lab.set_up(has_backups=has_backups)
         lab.sql(None, "CREATE TABLE ledger (id bigint PRIMARY KEY)")
-        self.born = self.checked = time.time()
-        lab.ctl("edit-config", "--force", "-s", f"accept_findings={disturbances.OF_THE_MACHINE}")
+        self.born = self.checked = self.archived = time.time()
+        self.accept_findings_of_the_machine()
+
+    def accept_findings_of_the_machine(self):
+        self.lab.ctl("edit-config", "--force", "-s",
+                     f"accept_findings={disturbances.OF_THE_MACHINE}")
 
     def live(self, steps):
-        self.whole_since = self.earliest()  # Only damage may leave a gap after this time.
+        self.whole_since = self.earliest()  # No gap may end after this time.
         for take in steps:
             print(f"{text_of(time.time())} {take.__name__}, while {self.lab.wait_for_primary()} "
                   "is the primary", flush=True)
@@ -117,23 +129,33 @@ class Life:
         """A random moment may lie before a gap. The present needs all WAL since the last backup."""
         self.check_copy(time.time())
 
+    def archive_the_present(self):
+        """Recovery knows that it has reached a moment only when it meets a later commit."""
+        self.archived = time.time()
+        self.lab.sql(None, "SELECT pg_current_xact_id()")
+        archive_a_segment(self.lab, self.lab.repository)
+        self.lab.wait_for(self.has_archived, "the segments that an earlier primary has left")
+
     def check_copy(self, moment):
-        name = self.chance.choice(list(self.lab.nodes))
-        print(f"{text_of(time.time())}     {name} restores {text_of(moment)}", flush=True)
+        print(f"{text_of(time.time())}     restore to {text_of(moment)}", flush=True)
+        if moment >= self.archived:  # The empty machine cannot ask the primary for its newest WAL.
+            self.archive_the_present()
         # On a disk, the syncs and the removal of each copy would take most of the test's time.
-        machine = self.lab.node(name).machine
-        assert machine.run("mount", "-t", "tmpfs", "-o", IN_MEMORY, "copy", COPY) == (0, "")
-        self.lab.ctl("restore", "--to", text_of(moment), "--into", COPY, "--port", "15432", on=name)
-        said = self.run(name, "psql", "-XAt", "-h", COPY, "-p", "15432", "-c", ledger.ROWS)
-        self.run(name, "pg_ctl", "-D", COPY, "-m", "immediate", "stop")
-        assert machine.run("umount", "--lazy", COPY) == (0, "")
+        self.run("mount", "-t", "tmpfs", "-o", IN_MEMORY, "copy", COPY)
+        self.run("pgbatonctl", "restore", "--to", text_of(moment), "--into", COPY,
+                 "--port", "15432", "--stanza", "demo", "--repository", shipped.BACKUP)
+        said = self.run_as_postgres("psql", "-XAt", "-h", COPY, "-p", "15432", "-c", ledger.ROWS)
+        self.run_as_postgres("pg_ctl", "-D", COPY, "-m", "immediate", "stop")
+        self.run("umount", "--lazy", COPY)
         self.ledger.assert_right(set(map(int, said.split())), moment,
                                  f"the restore to {text_of(moment)}")
         self.restores += 1
 
-    def run(self, name, program, *words):
-        status, said = self.lab.node(name).machine.run(
-            *AS_POSTGRES, str(POSTGRES_PROGRAMS / program), *words)
+    def run_as_postgres(self, program, *words):
+        return self.run(*AS_POSTGRES, str(POSTGRES_PROGRAMS / program), *words)
+
+    def run(self, *command):
+        status, said = self.empty_machine.run(*command)
         assert status == 0, said
         return said
 
@@ -322,6 +344,45 @@ def fail_back(life):
     life.check_all_wal()  # The daemon soon makes a backup, which would hide a gap.
 
 
+# --- What happens at most once in a life. ---
+
+def get_backups_late(life):
+    """The cluster has left its first timeline before anything is archived."""
+    lab = life.lab
+    STEPS["switch-over"](life)
+    with life.ledger.writing(lab):
+        for name in lab.nodes:
+            lab.ctl("backup", "enable", shipped.BACKUP, "--restart", on=name)
+        lab.wait_until_synchronous()
+
+
+def upgrade_postgresql(life):
+    lab = life.lab
+    life.check_all_wal()
+    begun = time.time()
+    with life.ledger.writing(lab):
+        upgrade_by_hand.upgrade(lab, major_version())
+    for name in lab.nodes:
+        [(version,)] = lab.sql(name, "SHOW server_version_num")
+        assert version[:2] == major_version()
+        lab.ctl("upgrade", "--to", major_version(), "--done", "--force", on=name)
+    lab.ctl("reload", "--force")  # A new primary would wait for a minute.
+    with life.ledger.writing(lab):
+        assert life.earliest() > begun, f"no restore crosses an upgrade: {life.listed()}"
+
+
+def lose_all_machines(life):
+    """The archive has every commit, so the new cluster must have every row."""
+    lab = life.lab
+    life.archive_the_present()
+    for name in [*lab.replicas(), lab.wait_for_primary()]:
+        lab.burn(name)
+    lab.set_up_from_backup()
+    life.whole_since = time.time()  # `list` shows the time without a cluster as a gap.
+    with life.ledger.writing(lab):
+        life.accept_findings_of_the_machine()  # The last backup may be older than that setting.
+
+
 # --- The tests. ---
 
 @pytest.fixture(name="named")
@@ -331,20 +392,37 @@ def named_steps():
     return [STEPS[name] for name in names]
 
 
-@pytest.fixture(name="life")
-def new_life():
+@contextlib.contextmanager
+def begin_life(has_backups=True, postgresql=POSTGRES_PROGRAMS):
     archive = os.environ.get("ARCHIVE") or "quick"
     assert archive in ("quick", "slow"), "ARCHIVE is quick or slow"
-    with QuickStartLab(outsiders=[FAR]) as lab, contextlib.ExitStack() as undo:
+    with QuickStartLab(outsiders=[FAR], postgresql=postgresql) as lab, \
+            contextlib.ExitStack() as undo:
         if archive == "slow":
             slow_archive.install(lab.programs)
             undo.enter_context(slow_archive.slow(lab.programs))
         print(f"\nSEED={SEED}; the lab is in {lab.dir}")
-        yield Life(lab)
+        yield Life(lab, has_backups)
 
 
-def test_each_step_leaves_a_whole_cluster_whose_promised_moments_restore(named, life):
-    steps = [take for _ in range(LAPS)
-             for take in named or life.chance.sample(list(STEPS.values()), len(STEPS))]
-    life.live(steps)
+@pytest.fixture(name="life")
+def new_life():
+    """For other tests. Whatever the seed is, it has backups from the start, and one version."""
+    with begin_life() as life:
+        yield life
+
+
+def test_each_step_leaves_a_whole_cluster_whose_promised_moments_restore(named):
+    is_late = SEED % 2 == 1
+    is_upgraded = SEED % 3 == 0 and major_version() != OLDEST
+    postgresql = programs_of(OLDEST) if is_upgraded else POSTGRES_PROGRAMS
+    with begin_life(has_backups=not is_late, postgresql=postgresql) as life:
+        steps = [take for _ in range(LAPS)
+                 for take in named or life.chance.sample(list(STEPS.values()), len(STEPS))]
+        if is_upgraded:
+            steps.insert(life.chance.randrange(len(steps)), upgrade_postgresql)
+        steps.append(lose_all_machines)
+        if is_late:
+            get_backups_late(life)
+        life.live(steps)
     print(f"{len(steps)} steps, {len(life.ledger.rows())} rows, {life.restores} exact restores")
