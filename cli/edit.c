@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "backup/catalogue.h"
 #include "base/amount.h"
 #include "base/assert.h"
 #include "base/number.h"
@@ -278,12 +279,52 @@ static void tell_unknown_codes(
     }
 }
 
-/* A full backup comes no more often than any backup. Without `keep` the count is not known here. */
+/* A full backup comes no more often than any backup. */
+static uint64_t find_period_ms(const struct conf_backup *backup)
+{
+    return u64_max((uint64_t)backup->full_every_ms, (uint64_t)backup->every_ms);
+}
+
+/* The oldest full backup stays until the next one is keep_days old. */
+static uint64_t find_reach_of_days_ms(const struct conf_backup *backup)
+{
+    return (uint64_t)backup->keep_days * BACKUPS_DAY_MS + find_period_ms(backup);
+}
+
+/* Without `keep` the count is not known here, and this is the reach of one full backup. */
+static uint64_t find_reach_ms(const struct conf_backup *backup)
+{
+    if (backup->keep == CONF_UNSET) {
+        return find_period_ms(backup);
+    }
+    return u64_max(find_period_ms(backup) * (uint64_t)backup->keep, find_reach_of_days_ms(backup));
+}
+
+static void tell_days(
+    const struct conf_backup *before, const struct conf_backup *wanted, struct text *out)
+{
+    if (wanted->keep == CONF_UNSET) {
+        if (wanted->keep_days < before->keep_days) {
+            text_add(
+                out, "Warning: backups that only auto_backup.keep_days has kept expire after this "
+                     "change\n");
+        }
+        return;
+    }
+    if ((before->keep == CONF_UNSET || wanted->keep < before->keep) &&
+        find_reach_of_days_ms(wanted) > find_period_ms(wanted) * (uint64_t)wanted->keep) {
+        text_addf(
+            out,
+            "Warning: auto_backup.keep_days is %lld, which keeps more full backups than "
+            "auto_backup.keep does. To free their room, lower that key too\n",
+            (long long)wanted->keep_days);
+    }
+}
+
 static uint64_t describe_reach(const struct conf_backup *backup, struct text *out)
 {
-    const uint64_t day_ms = UINT64_C(86400000);
-    const uint64_t period_ms = u64_max((uint64_t)backup->full_every_ms, (uint64_t)backup->every_ms);
-    const uint64_t reach_ms = period_ms * (backup->keep == CONF_UNSET ? 1 : (uint64_t)backup->keep);
+    const uint64_t day_ms = BACKUPS_DAY_MS;
+    const uint64_t reach_ms = find_reach_ms(backup);
 
     if (reach_ms > day_ms && reach_ms % day_ms == 0) {
         text_addf(out, "%llu days", (unsigned long long)(reach_ms / day_ms));
@@ -308,6 +349,7 @@ static void tell_reach(
     if (before->stanza == NULL || wanted->stanza == NULL) {
         return;
     }
+    tell_days(before, wanted, out);
     is_shorter = describe_reach(wanted, &will_be) < describe_reach(before, &was);
     if ((before->keep == CONF_UNSET) != (wanted->keep == CONF_UNSET)) {
         text_addf(

@@ -142,8 +142,13 @@ static int set_keys(const struct backup_job *job)
     const struct conf_backup *backup = &job->repository.backup;
     /* The file of pgBackRest may keep more of the backups that are there already. */
     const bool sets_keep = backup->keep == CONF_UNSET && job->is_new && backup->directory != NULL;
+    char retention[REPOSITORY_OPTION_SIZE];
     struct err err;
 
+    if (repository_read_option(&job->repository, "repo-retention-full", retention, &err) !=
+        STATUS_OK) {
+        return ctl_fail(&err);
+    }
     tree_put(&ctl->tree, body, BACKUP_SECTION, welcome_section(&ctl->tree, backup, sets_keep));
     if (backup->directory == NULL) {
         tree_put_path(
@@ -155,6 +160,12 @@ static int set_keys(const struct backup_job *job)
     (void)printf("Success: backups are on, in the stanza %s.\n", backup->stanza);
     if (backup->keep == CONF_UNSET && !sets_keep) {
         (void)printf("They expire as pgbackrest.conf says, unless you set auto_backup.keep.\n");
+    } else if (retention[0] != '\0') {
+        (void)printf(
+            "Warning: auto_backup.keep decides what expires, and not repo1-retention-full=%s in "
+            "pgbackrest.conf. To let that file decide, run `" CTL_NAME
+            " edit-config -s auto_backup.keep=null`.\n",
+            retention);
     }
     return CTL_OK;
 }

@@ -1,5 +1,6 @@
 #include "cli/kit/repository/welcome.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,7 @@
 
 #define FILE_NAME "pgbackrest.conf"
 #define KEEP      "2"
+#define KEEP_DAYS "7"
 #define COMMENT   "\n# When this node joined, the cluster had "
 
 enum status welcome_check_names(const struct conf_backup *backup, struct err *err)
@@ -112,11 +114,18 @@ enum status welcome_first(
         return STATUS_OK;
     }
     repository.backup.directory = welcome_directory(directory);
-    if (repository.backup.directory == NULL &&
-        repository_read_option(&repository, "repo-retention-full", retention, err) != STATUS_OK) {
+    if (repository_read_option(&repository, "repo-retention-full", retention, err) != STATUS_OK) {
         return err->status;
     }
     section = welcome_section(&ctl->tree, &repository.backup, retention[0] == '\0');
+    if (retention[0] == '\0') {
+        tree_put(&ctl->tree, section, "keep_days", tree_scalar(&ctl->tree, NODE_INT, KEEP_DAYS));
+    } else if (!is_again) {
+        (void)printf(
+            "Backups expire as repo1-retention-full=%s in " FILE_NAME
+            " says, so give each node that setting.\n",
+            retention);
+    }
     ctl_put_true(ctl, section, "verify");
     ctl_put_true(ctl, section, "fast");
     tree_put_path(&ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION, section);

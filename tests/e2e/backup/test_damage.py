@@ -25,7 +25,7 @@ from windows import (
 
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_with_a_small_volume():
-    with Lab(("n1",)) as lab:
+    with Lab(("n1",), dcs={"auto_backup": {"keep_days": 0}}) as lab:
         net.mount_memory(lab.repository.path, 100)
         shipped.make_repository(lab.repository.path)
         lab.recover()
