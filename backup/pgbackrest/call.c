@@ -205,6 +205,22 @@ void backups_call_stanza(
     backups_call_add(call, "%s", command);
 }
 
+void backups_call_mark(
+    struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
+    const char *scratch)
+{
+    backups_call_begin(call, conf);
+    backups_call_add(call, "--pg1-path=%s", data_dir);
+    backups_call_add(call, "--lock-path=%s", scratch);
+    /* The command takes no --repo, and must not give the other repositories a false stanza. */
+    for (int i = 2; i <= BACKUPS_REPOSITORIES; i++) {
+        backups_call_add(call, "--reset-repo%d-host", i);
+        backups_call_add(call, "--repo%d-type=posix", i);
+        backups_call_add(call, "--repo%d-path=%s/%d", i, scratch, i);
+    }
+    backups_call_add_each(call, BACKUP_QUIET " --log-level-file=off --no-online stanza-create");
+}
+
 static void add_note(struct backups_call *call, const char *key, const struct backups_note *note)
 {
     if (note->wall_ms != 0) {

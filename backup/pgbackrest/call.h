@@ -102,6 +102,11 @@ void backups_call_stanza(
     struct backups_call *call, const struct conf_backup *conf, const struct backups_server *server,
     const char *command);
 
+/* Makes an empty stanza in repo1 alone, without a server. `scratch` is an empty directory. */
+void backups_call_mark(
+    struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
+    const char *scratch);
+
 /* A condition of SQL for `archiver_fails` below. */
 #define BACKUPS_ARCHIVER_FAILS                                                              \
     "(SELECT coalesce(last_failed_time OPERATOR(pg_catalog.>) coalesce(last_archived_time," \

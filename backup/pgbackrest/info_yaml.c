@@ -217,6 +217,16 @@ static enum status read_stanza(const struct node *stanza, struct backups *backup
     }
 }
 
+/* A wrong passphrase gives random bytes. pgBackRest quotes them, so its answer is no valid JSON. */
+static bool is_undeciphered(const char *answer)
+{
+    if (strstr(answer, "\"cipher\":\"aes-") == NULL) {
+        return false;
+    }
+    return strstr(answer, "\"[FormatError] unable to load info file") != NULL ||
+           strstr(answer, "\\nCryptoError: unable to flush") != NULL;
+}
+
 enum status backups_parse(const char *output, size_t size, struct backups *backups, struct err *err)
 {
     const size_t tree_bytes = TREE_BYTES_LEAST + size * TREE_BYTES_PER_BYTE;
@@ -229,6 +239,12 @@ enum status backups_parse(const char *output, size_t size, struct backups *backu
     *backups = (struct backups){.has_stanza = false};
     if (size >= BACKUPS_JSON_MAX) {
         return ERR(err, FULL, "the stanza has too many backups to list them; let old ones expire");
+    }
+    if (is_undeciphered(answer)) {
+        return ERR(
+            err, IO,
+            "backup.info cannot be decrypted; give repo1-cipher-pass in pgbackrest.conf the "
+            "passphrase with which the stanza was made");
     }
     size -= (size_t)(answer - output);
     memory = malloc(tree_bytes);

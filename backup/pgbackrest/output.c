@@ -108,6 +108,44 @@ bool backups_error_is_lost_info(const char *error)
     return text_starts_with(error, "[040]") && strstr(error, "not empty") != NULL;
 }
 
+/* The errors of the way to a repository. */
+static const struct {
+    int code;
+    const char *name;
+} outages[] = {
+    {39,  "[ProtocolError]"       }, /* An error of HTTP. */
+    {41,  "[FileOpenError]"       },
+    {42,  "[FileReadError]"       }, /* Also a connection that breaks. */
+    {49,  "[HostConnectError]"    },
+    {53,  "[PathOpenError]"       },
+    {66,  "[ProtocolTimeoutError]"},
+    {100, "[KernelError]"         },
+    {101, "[ServiceError]"        },
+    {125, "[UnknownError]"        }, /* ssh has ended. */
+};
+
+bool backups_is_outage(int code, const char *errors)
+{
+    /* These two statuses stand for any error, and the text names the real one. */
+    const bool is_wrapped = code == BACKUPS_EXIT_BAD_READ || code == BACKUPS_EXIT_NO_REPOSITORY;
+
+    for (size_t i = 0; i < ARRAY_SIZE(outages); i++) {
+        if (is_wrapped ? strstr(errors, outages[i].name) != NULL : code == outages[i].code) {
+            return true;
+        }
+    }
+    /* A share that is not mounted lacks archive.info. */
+    return code == BACKUPS_EXIT_NO_REPOSITORY && strstr(errors, "[FileMissingError]") != NULL;
+}
+
+/* The last line may only say that no repository is valid. */
+bool backups_find_outage(const char *errors, char *message, size_t size)
+{
+    return copy_message(errors, "Error: ", message, size) ||
+           copy_message(errors, "Error] ", message, size) ||
+           copy_message(errors, ERROR, message, size);
+}
+
 bool backups_piece_ends(struct backups_piece *piece, char byte, char end)
 {
     if (byte == end) {

@@ -18,6 +18,7 @@ enum backups_exit {
     BACKUPS_EXIT_LOCKED = 50,
     BACKUPS_EXIT_FILE_MISSING = 55,
     BACKUPS_EXIT_BAD_CIPHER = 95,
+    BACKUPS_EXIT_NO_REPOSITORY = 103,
     BACKUPS_EXIT_NOT_STARTED = 127, /* There is no such program. */
 };
 
@@ -37,6 +38,13 @@ void backups_public_reason(const char *error, char *reason, size_t size);
 /* True if this error says that the stanza has lost archive.info or backup.info. No command of
  * pgBackRest makes these files anew. */
 bool backups_error_is_lost_info(const char *error);
+
+/* True if an archive-get with this exit status and standard error has not reached the repository,
+ * so that another try may work. False for a file that is missing or damaged. */
+bool backups_is_outage(int code, const char *errors);
+
+/* Copies the line that names the cause of that. False if there is none. */
+MUST_CHECK bool backups_find_outage(const char *errors, char *message, size_t size);
 
 /* A part of an output that is too long to be kept whole. */
 struct backups_piece {

@@ -15,6 +15,7 @@ struct backups_call;
 
 #define BACKUPS_VERSION_VERIFIES 41 /* It also annotates. */
 #define BACKUPS_VERSION_FOR_HOST 55 /* A node can make a backup although there is a repo1-host. */
+#define BACKUPS_VERSION_MAY_TRY  55 /* It may try existing backups of any later PostgreSQL. */
 #define BACKUPS_VERSION_LATER    UINT32_MAX /* 3.0 and later. */
 
 /* Reads the output of `version`; 0 if it has another form. */

@@ -21,10 +21,23 @@ void backup_add_quoted(struct text *out, const char *value)
     text_add(out, is_plain ? "" : "'");
 }
 
+void backup_add_wal_word(struct text *out, const char *value)
+{
+    char quoted[BACKUP_COMMAND_SIZE];
+    struct text text;
+
+    text_init(&text, quoted, sizeof quoted);
+    backup_add_quoted(&text, value);
+    for (const char *at = quoted; *at != '\0'; at++) {
+        text_add(out, *at == '%' ? "%" : "");
+        text_add_bytes(out, at, 1);
+    }
+}
+
 static void add_option(struct text *out, const char *name, const char *value)
 {
     text_addf(out, " --%s=", name);
-    backup_add_quoted(out, value);
+    backup_add_wal_word(out, value);
 }
 
 static void add_program(struct text *out, const struct conf_backup *backup, const char *data_dir)
@@ -43,15 +56,9 @@ void backup_print_wal_command(
     const struct conf_backup *backup, const char *data_dir, const char *words,
     char command[BACKUP_COMMAND_SIZE])
 {
-    char line[BACKUP_COMMAND_SIZE];
     struct text text;
 
-    text_init(&text, line, sizeof line);
-    add_program(&text, backup, data_dir);
     text_init(&text, command, BACKUP_COMMAND_SIZE);
-    for (const char *at = line; *at != '\0'; at++) {
-        text_add(&text, *at == '%' ? "%" : "");
-        text_add_bytes(&text, at, 1);
-    }
+    add_program(&text, backup, data_dir);
     text_addf(&text, " %s", words);
 }

@@ -16,6 +16,9 @@
 /* Adds a text that is quoted for a shell. */
 void backup_add_quoted(struct text *out, const char *value);
 
+/* The same for a command in which PostgreSQL gives % a meaning. */
+void backup_add_wal_word(struct text *out, const char *value);
+
 /* Prints an archive_command or a restore_command, in which PostgreSQL replaces %f and %p.
  * `data_dir` is NULL if `words` name it. */
 void backup_print_wal_command(

@@ -5,6 +5,7 @@
 #include "base/name.h"
 #include "cli/backup/job.h"
 #include "cli/cmd.h"
+#include "cli/kit/recovery/retry_sys.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/member.h"
 #include "conf/size_sys.h"
@@ -19,7 +20,7 @@ static int list(const struct backup_job *job)
     }
     backups_call_begin(&call, &job->repository.backup);
     backups_call_add(&call, "info");
-    return repository_run_shown(&job->repository, &call, NULL, NULL) ? CTL_OK : CTL_FAILED;
+    return repository_run_shown(&job->repository, &call, &(struct run){0}) ? CTL_OK : CTL_FAILED;
 }
 
 static int check_primary(struct backup_job *job)
@@ -87,17 +88,19 @@ static int back_up(struct backup_job *job, bool is_full)
         order.is_full = true;
     }
     backups_call_backup(&call, backup, &order);
-    if (!repository_run_shown(
-            &job->repository, &call, job->host, job->node.postgresql.superuser.password)) {
+    if (!backup_run_watched(job, &call, program.lacks_archive_timeout)) {
         return ctl_error("pgBackRest has made no backup. If the primary was stopped or changed "
                          "meanwhile, run this command again on the present one");
     }
     promise_warn_of_copies(job, begun_wall_ms);
+    if (order.is_full) {
+        backup_tell_expiry(job, &program);
+    }
     (void)printf("Success: the backup is in the stanza %s\n", backup->stanza);
     return CTL_OK;
 }
 
-int cmd_backup(struct ctl *ctl, int argc, char **argv)
+static int run_verb(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "backup [OPTION]... enable [DIR] | list | now | verify";
     static struct backup_job job; /* It is large. */
@@ -157,4 +160,12 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     query_close(job.answer);
     conf_unload(&job.node.file);
     return status;
+}
+
+int cmd_backup(struct ctl *ctl, int argc, char **argv)
+{
+    if (argc > 1 && text_equal(argv[1], RETRY_VERB)) {
+        return retry_serve(argc - 2, argv + 2);
+    }
+    return run_verb(ctl, argc, argv);
 }

@@ -15,6 +15,7 @@
 #include "cli/kit/cluster.h"
 #include "cli/kit/operation_sys.h"
 #include "cli/kit/repository/marks.h"
+#include "cli/kit/repository/share_sys.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/member.h"
 
@@ -75,7 +76,8 @@ static enum status check_archive(const struct backup_job *job, struct err *err)
             "it, and reload. If it runs pgBackRest, you can keep it: give its stanza with "
             "--stanza, and no directory");
     }
-    (void)printf("Your archive_command stays. If a timer of yours makes backups, stop it.\n");
+    (void)printf(
+        "Your archive_command stays. If a timer of yours makes backups in repo1, stop it.\n");
     return STATUS_OK;
 }
 
@@ -221,10 +223,12 @@ static int leave_mark(void *argument)
             repository, (uint32_t)strtoul(told(job, COLUMN_MAJOR), NULL, 10), &err) != STATUS_OK ||
         repository_check_directory(repository, &err) != STATUS_OK ||
         check_stanza(job, &job->is_new, &err) != STATUS_OK ||
+        (job->is_new && share_check_links(repository, &err) != STATUS_OK) ||
         marks_leave(repository, job->node.file.conf.name, postgresql->data_dir, NULL, &err) !=
             STATUS_OK) {
         return ctl_fail(&err);
     }
+    repository_tell_of_others(repository);
     return CTL_OK;
 }
 

@@ -155,11 +155,37 @@ static bool is_late(const struct run *run, pid_t pid, struct patience *patience)
     return time_since(now_ms, patience->since_ms) >= run->limit_ms;
 }
 
+/* False if the caller gives the process up. */
+static bool tick(const struct run *run, pid_t pid, struct err *err)
+{
+    if (run->tick != NULL) {
+        run->tick(run->argument);
+    }
+    return run->gives_up == NULL || !run->gives_up(run->argument, pid, err);
+}
+
+static int judge_end(const char *name, int how, struct err *err)
+{
+    if (!WIFEXITED(how)) {
+        (void)ERR(err, IO, "%s was killed: %s", name, strsignal(WTERMSIG(how)));
+        return RUN_FAILED;
+    }
+    if (WEXITSTATUS(how) == NOT_RUN) {
+        (void)ERR(err, NOT_FOUND, "%s, or a program that it needs, is not installed", name);
+        return RUN_MISSING;
+    }
+    if (WEXITSTATUS(how) != 0) {
+        (void)ERR(err, REFUSED, "%s failed with status %d", name, WEXITSTATUS(how));
+    }
+    return WEXITSTATUS(how);
+}
+
 static int watch(const struct run *run, pid_t pid, struct pollfd ends[2], struct err *err)
 {
     const char *name = run->argv != NULL ? run->argv[0] : "the process of this step";
     const uint64_t begun_ms = clock_boot_ms();
     struct patience patience = {.since_ms = begun_ms, .looked_ms = begun_ms};
+    const bool polls = run->limit_ms != 0 || run->tick != NULL || run->gives_up != NULL;
     uint64_t ticked_ms = begun_ms;
     int how = 0;
 
@@ -173,12 +199,14 @@ static int watch(const struct run *run, pid_t pid, struct pollfd ends[2], struct
                 (unsigned)(run->limit_ms / 1000));
             return RUN_TIMED_OUT;
         }
-        if (run->tick != NULL && time_since(clock_boot_ms(), ticked_ms) >= TICK_MS) {
+        if (time_since(clock_boot_ms(), ticked_ms) >= TICK_MS) {
             ticked_ms = clock_boot_ms();
-            run->tick(run->argument);
+            if (!tick(run, pid, err)) {
+                (void)kill(pid, SIGKILL);
+                return RUN_TIMED_OUT;
+            }
         }
-        ended =
-            is_open ? 0 : waitpid(pid, &how, run->limit_ms != 0 || run->tick != NULL ? WNOHANG : 0);
+        ended = is_open ? 0 : waitpid(pid, &how, polls ? WNOHANG : 0);
         if (ended == -1 && errno != EINTR) {
             (void)ERR(err, IO, "could not wait for %s: %s", name, strerror(errno));
             return RUN_FAILED;
@@ -191,18 +219,7 @@ static int watch(const struct run *run, pid_t pid, struct pollfd ends[2], struct
             read_ready(run, &ends[1], run->errors);
         }
     }
-    if (!WIFEXITED(how)) {
-        (void)ERR(err, IO, "%s was killed: %s", name, strsignal(WTERMSIG(how)));
-        return RUN_FAILED;
-    }
-    if (WEXITSTATUS(how) == NOT_RUN) {
-        (void)ERR(err, NOT_FOUND, "%s, or a program that it needs, is not installed", name);
-        return RUN_MISSING;
-    }
-    if (WEXITSTATUS(how) != 0) {
-        (void)ERR(err, REFUSED, "%s failed with status %d", name, WEXITSTATUS(how));
-    }
-    return WEXITSTATUS(how);
+    return judge_end(name, how, err);
 }
 
 static int start_and_watch(const struct run *run, struct shared *shared, struct err *err)

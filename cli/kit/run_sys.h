@@ -25,7 +25,7 @@
 struct run {
     const char *const *argv;     /* The program and its arguments, with NULL at the end, or ... */
     int (*work)(void *argument); /* ... a function that returns an exit status. */
-    void *argument;              /* For `work`, `take` and `tick`. */
+    void *argument;              /* For each of the functions. */
     const char *user;            /* See run_become(). */
     const char *dir;             /* The working directory. */
     const struct node *environment; /* A map of variables, such as postgresql.environment. */
@@ -41,6 +41,8 @@ struct run {
     /* It sees all of the output while that comes, also what `output` has no room for. */
     void (*take)(void *argument, const char *bytes, size_t count);
     void (*tick)(void *argument); /* Called here once a second. */
+    /* Asked once a second. If it fills `err` and returns true, the run ends as after its limit. */
+    bool (*gives_up)(void *argument, int pid, struct err *err);
     /* If `work` returns 0, these bytes come back as it has left them. Another user has written
      * them, so they must hold no pointer, and a text among them may lack its end. */
     void *result;

@@ -12,6 +12,7 @@
 #include "base/name.h"
 #include "cli/kit/await.h"
 #include "cli/kit/recovery/links_sys.h"
+#include "cli/kit/recovery/retry_sys.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
@@ -29,6 +30,7 @@ struct call {
     const struct recovery *recovery;
     struct await progress;
     struct backups_call words;
+    bool retries;
     uint32_t map_count; /* So many of `maps` come before the last word. */
     struct text output;
     struct text errors;
@@ -69,6 +71,8 @@ static enum status judge(const struct call *call, int code, struct err *err)
     }
     (void)fprintf(stderr, "%s%s", call->output.data, call->errors.data);
     switch (code) {
+    case RUN_TIMED_OUT:
+        return err->status;
     case BACKUPS_EXIT_BAD_CHECKSUM:
     case BACKUPS_EXIT_BAD_FORMAT:
     case BACKUPS_EXIT_BAD_READ:
@@ -101,7 +105,7 @@ static enum status run_call(struct call *call, bool is_long, struct err *err)
     for (uint32_t i = 0; i < call->map_count; i++) {
         argv[last + i] = maps[i];
     }
-    return judge(call, run_process(&run, err), err);
+    return judge(call, call->retries ? retry_run(&run, err) : run_process(&run, err), err);
 }
 
 enum status fetch_wal(
@@ -118,6 +122,7 @@ enum status fetch_wal(
         return ERR(err, IO, "could not make a directory in /tmp: %s", strerror(errno));
     }
     (void)snprintf(path, sizeof path, "%s/wal", dir);
+    call.retries = true;
     backups_call_get_wal(&call.words, &recovery->backup, data, name, path);
     status = run_call(&call, false, err);
     status =

@@ -112,10 +112,17 @@ bool links_share_volume(const char *one, const char *other)
 
 uint64_t links_used_bytes(const char *dir)
 {
-    const char *const words[] = {"/bin/sh", "-c", "exec du -skL \"$0\" 2>/dev/null", dir, NULL};
-    char output[LINKS_FILE_SIZE];
+    const char *const words[] = {"du", "-skL", "--", dir, NULL};
+    char sum[LINKS_FILE_SIZE];
+    char complaints[256];
+    struct text output;
+    struct text errors;
+    const struct run run = {
+        .argv = words, .limit_ms = RUN_SHORT_MS, .output = &output, .errors = &errors};
+    struct err err;
 
-    /* du fails if a file vanishes, and still has the sum. */
-    (void)run_program(words, output, sizeof output);
-    return strtoull(output, NULL, 10) * 1024;
+    text_init(&output, sum, sizeof sum);
+    text_init(&errors, complaints, sizeof complaints);
+    (void)run_process(&run, &err); /* du fails if a file vanishes, and still has the sum. */
+    return strtoull(sum, NULL, 10) * 1024;
 }

@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/pgbackrest/call.h"
 #include "backup/pgbackrest/shell.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
@@ -15,6 +14,8 @@
 #include "cli/kit/await.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/recovery/fetch_sys.h"
+#include "cli/kit/recovery/log_sys.h"
+#include "cli/kit/recovery/retry_sys.h"
 #include "cli/kit/recovery/scan_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/run_sys.h"
@@ -84,22 +85,51 @@ static enum status keep_config(const struct recovery *recovery, bool puts_back, 
 
 /* A parameter that this version lacks keeps its default, and so does each one if the node has a
  * mistake in its files. Then the recovery says what it misses. */
-static void add_inherited(const struct recovery *recovery, struct text *conf)
+static void inherit(const struct recovery *recovery, const char *name, struct text *conf)
 {
-    /* Each call tells only one parameter, so they run side by side. */
-    static const char script[] =
-        "for name in shared_preload_libraries dynamic_library_path extension_control_path"
-        " dynamic_shared_memory_type max_connections max_locks_per_transaction"
-        " max_prepared_transactions max_replication_slots max_active_replication_origins"
-        " track_commit_timestamp wal_level wal_log_hints timezone; do"
-        " value=$(\"$0/postgres\" -C $name -D \"$1\" --config_file=\"$2\") &&"
-        " printf '%s=%s\\n' $name \"$value\" & done 2>/dev/null; wait";
-    static char output[OUTPUT_SIZE];
+    static char value[OUTPUT_SIZE];
     const bool has_node = recovery->live != NULL;
     const char *data = has_node ? recovery->live : recovery->dir;
     const char *file = has_node ? recovery->live_config : recovery_path(recovery, config_files[0]);
-    const char *const words[] = {"/bin/sh", "-c", script, recovery->programs, data, file, NULL};
-    char *rest = run_program(words, output, sizeof output) == 0 ? output : NULL;
+    const char *program = DIRS_PATH("%s/postgres", recovery->programs);
+    const char *option = DIRS_PATH("--config_file=%s", file);
+    const char *const words[] = {program, "-C", name, "-D", data, option, NULL};
+    char complaints[256];
+    struct text output;
+    struct text errors;
+    const struct run run = {
+        .argv = words, .limit_ms = RUN_SHORT_MS, .output = &output, .errors = &errors};
+    struct err err;
+
+    text_init(&output, value, sizeof value);
+    text_init(&errors, complaints, sizeof complaints);
+    if (run_process(&run, &err) != 0) {
+        return;
+    }
+    value[strcspn(value, "\n")] = '\0';
+    if (!text_equal(value, "minimal")) { /* SETTINGS_CLOSED_LINE */
+        settings_add(conf, name, value);
+    }
+}
+
+static void add_inherited(const struct recovery *recovery, struct text *conf)
+{
+    static const char *const names[] = {
+        "shared_preload_libraries",
+        "dynamic_library_path",
+        "extension_control_path",
+        "dynamic_shared_memory_type",
+        "max_connections",
+        "max_locks_per_transaction",
+        "max_prepared_transactions",
+        "max_replication_slots",
+        "max_active_replication_origins",
+        "track_commit_timestamp",
+        "wal_level",
+        "wal_log_hints",
+        "timezone",
+    };
+    const bool has_node = recovery->live != NULL;
     struct controldata control;
     struct err none;
 
@@ -109,12 +139,8 @@ static void add_inherited(const struct recovery *recovery, struct text *conf)
         text_addf(
             conf, "max_prepared_transactions = %" PRIu32 "\n", control.max_prepared_transactions);
     }
-    for (char *value; (value = strsep(&rest, "\n")) != NULL;) {
-        const char *name = strsep(&value, "=");
-
-        if (value != NULL && !text_equal(value, "minimal")) { /* SETTINGS_CLOSED_LINE */
-            settings_add(conf, name, value);
-        }
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        inherit(recovery, names[i], conf);
     }
 }
 
@@ -126,9 +152,7 @@ static void add_target(const struct recovery *recovery, struct text *conf)
         text_add(conf, "restore_command = 'false'\nrecovery_target_timeline = 'current'\n");
         return;
     }
-    backup_print_wal_command(
-        &recovery->backup, NULL,
-        "--pg1-path=\"$PWD\" --no-archive-async" BACKUP_QUIET " " BACKUP_GET, bytes);
+    retry_print_command(&recovery->backup, bytes);
     settings_add(conf, "restore_command", bytes);
     if (recovery->plan.last_lsn != 0 || recovery->target.kind == BACKUPS_TO_LSN) {
         const bool is_last = recovery->plan.last_lsn != 0;
@@ -190,13 +214,9 @@ static enum status configure(const struct recovery *recovery, struct err *err)
 
 /* --- The replay --- */
 
-static const char *read_log(const struct recovery *recovery, const char *lines)
+static const char *read_log(const struct recovery *recovery, uint32_t lines)
 {
-    static char output[OUTPUT_SIZE];
-    const char *const words[] = {"tail", "-n", lines, recovery_path(recovery, LOG_NAME), NULL};
-
-    (void)run_program(words, output, sizeof output); /* If it fails, its output says why. */
-    return output;
+    return recovery_log_tail(recovery_path(recovery, LOG_NAME), lines);
 }
 
 /* Reads a time of the log, which ends before one of the characters `ends`. 0 if there is none. */
@@ -215,7 +235,7 @@ static uint64_t parse_time_us(const char *at, const char *ends)
 /* 0 if the recovery has replayed no commit. */
 static uint64_t find_last_commit_us(const struct recovery *recovery)
 {
-    const char *at = strstr(read_log(recovery, "200"), LOG_LAST_COMMIT);
+    const char *at = strstr(read_log(recovery, 200), LOG_LAST_COMMIT);
 
     return at == NULL ? 0 : parse_time_us(at + strlen(LOG_LAST_COMMIT), "\n");
 }
@@ -224,11 +244,9 @@ static uint64_t find_last_commit_us(const struct recovery *recovery)
  * that replay copies from it gets them too. */
 static void warn_of_copies(const struct recovery *recovery, uint64_t begun_wall_ms)
 {
-    const char *const words[] = {
-        "grep", "-am1", LOG_CONSISTENT, recovery_path(recovery, LOG_NAME), NULL};
     static char bytes[OUTPUT_SIZE];
-    const uint64_t consistent_us =
-        run_program(words, bytes, sizeof bytes) == 0 ? parse_time_us(bytes, "[") : 0;
+    const char *line = recovery_log_find(recovery_path(recovery, LOG_NAME), LOG_CONSISTENT);
+    const uint64_t consistent_us = line != NULL ? parse_time_us(line, "[") : 0;
     struct text oids;
 
     text_init(&oids, bytes, sizeof bytes);
@@ -248,15 +266,20 @@ static void warn_of_copies(const struct recovery *recovery, uint64_t begun_wall_
 
 static bool has_logged(const struct recovery *recovery, const char *words)
 {
-    return strstr(read_log(recovery, "200"), words) != NULL;
+    return strstr(read_log(recovery, 200), words) != NULL;
 }
 
 static enum status explain_end(const struct recovery *recovery, struct err *err)
 {
+    const char *outage = strstr(read_log(recovery, 200), RETRY_GAVE_UP);
+
+    if (outage != NULL) {
+        return ERR(err, TIMEOUT, "%.*s", (int)text_line_length(outage), outage);
+    }
     if (!has_logged(recovery, LOG_TOO_SHORT) ||
         (recovery->plan.closing_lsn == 0 &&
          scan_judge_end(recovery, find_last_commit_us(recovery), err) != STATUS_OK)) {
-        (void)fputs(read_log(recovery, "8"), stderr);
+        (void)fputs(read_log(recovery, 8), stderr);
     }
     return has_logged(recovery, LOG_NO_START) || has_logged(recovery, LOG_NO_END)
                ? ERR(err, CORRUPT,
@@ -279,7 +302,7 @@ static enum status await_promotion(const struct recovery *recovery, struct err *
             return ERR(err, FULL, "the recovery was ended, because its disk is nearly full");
         }
         if (await_is_late(&await)) {
-            (void)fputs(read_log(recovery, "1"), stdout);
+            (void)fputs(read_log(recovery, 1), stdout);
         }
         if (!await_more(&await)) {
             return ERR(err, REFUSED, "the recovery was interrupted");

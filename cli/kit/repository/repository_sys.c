@@ -110,6 +110,45 @@ enum status repository_run_slow(
     return capture(repository, call, (struct run){.limit_ms = RUN_SHORT_MS}, output, err);
 }
 
+struct errand {
+    repository_work *work;
+    const void *argument;
+};
+
+static int run_errand(void *argument)
+{
+    const struct errand *errand = argument;
+    struct err err;
+
+    if (errand->work(errand->argument, &err) != STATUS_OK) {
+        (void)fprintf(stderr, "%s\n", err.text);
+        return EXIT_FAILURE;
+    }
+    return EXIT_SUCCESS;
+}
+
+enum status repository_do(
+    const struct repository *repository, repository_work *work, const void *argument,
+    struct err *err)
+{
+    struct errand errand = {work, argument};
+    char said[ERRORS_SIZE];
+    struct text text;
+    const struct run how = {
+        .work = run_errand,
+        .argument = &errand,
+        .user = RUN_POSTGRES,
+        .dir = "/",
+        .environment = repository->environment,
+        .limit_ms = LIMIT_MS,
+        .output = &text,
+        .errors = &text,
+    };
+
+    text_init(&text, said, sizeof said);
+    return judge(run_process(&how, err), &how, err);
+}
+
 enum status repository_stream(
     const struct repository *repository, const struct backups_call *call,
     const struct repository_reader *reader, struct err *err)
@@ -129,13 +168,10 @@ enum status repository_stream(
 }
 
 bool repository_run_shown(
-    const struct repository *repository, const struct backups_call *call, const char *host,
-    const char *password)
+    const struct repository *repository, const struct backups_call *call, const struct run *how)
 {
-    const struct run how = {
-        .password = password, .variable = host != NULL ? "PGHOST" : NULL, .value = host};
     struct err err;
-    const int status = run_call(repository, call, how, &err);
+    const int status = run_call(repository, call, *how, &err);
 
     if (status < 0) {
         (void)fprintf(stderr, "Error: %s\n", err.text);
@@ -195,6 +231,25 @@ struct backups_program repository_read_program(const struct repository *reposito
     return inquiry.program;
 }
 
+/* True if this pgBackRest lists backups of that major version. */
+static bool has_backups_of(const struct repository *repository, uint32_t major)
+{
+    struct backups found;
+    struct err err; /* The caller then names the version, which is the likely cause. */
+    bool has_some;
+
+    if (repository->backup.stanza == NULL ||
+        repository_read(repository, &found, &err) != STATUS_OK) {
+        return false;
+    }
+    has_some = false;
+    for (uint32_t i = 0; i < found.count; i++) {
+        has_some |= found.items[i].major == major;
+    }
+    backups_free(&found);
+    return has_some;
+}
+
 enum status repository_check_program(
     const struct repository *repository, uint32_t major, struct err *err)
 {
@@ -204,14 +259,28 @@ enum status repository_check_program(
     if (repository_read_version(repository, &version, err) != STATUS_OK) {
         return err->status;
     }
-    if (version != 0 && version < least) {
-        return ERR(
-            err, INVALID,
-            "this machine has pgBackRest 2.%u, which is too old for PostgreSQL %u; "
-            "install version 2.%u or later",
-            (unsigned)version, (unsigned)major, (unsigned)least);
+    if (version == 0 || version >= least) {
+        if (!backups_knows_major(major)) {
+            (void)printf(
+                "Warning: " PRODUCT_NAME
+                " does not know which pgBackRest PostgreSQL %u needs. One that is too old archives "
+                "nothing, so see its release notes.\n",
+                (unsigned)major);
+        }
+        return STATUS_OK;
     }
-    return STATUS_OK;
+    if (version >= BACKUPS_VERSION_MAY_TRY && has_backups_of(repository, major)) {
+        (void)printf(
+            "Warning: pgBackRest 2.%u may be too old for these backups of PostgreSQL %u; install "
+            "version 2.%u or later.\n",
+            (unsigned)version, (unsigned)major, (unsigned)least);
+        return STATUS_OK;
+    }
+    return ERR(
+        err, INVALID,
+        "this machine has pgBackRest 2.%u, which is too old for PostgreSQL %u; "
+        "install version 2.%u or later",
+        (unsigned)version, (unsigned)major, (unsigned)least);
 }
 
 /* --- Its options --- */
@@ -291,6 +360,24 @@ enum status repository_check_options(const struct repository *repository, struct
                      " check` has the remedy.\n");
     }
     return STATUS_OK;
+}
+
+void repository_tell_of_others(const struct repository *repository)
+{
+    for (unsigned number = 2; number <= BACKUPS_REPOSITORIES; number++) {
+        struct backups_call call;
+        struct err absent;
+
+        backups_call_has_repository(&call, &repository->backup, number);
+        if (repository_run(repository, &call, NULL, &absent) == STATUS_OK) {
+            (void)printf(
+                "The daemon makes no backup in repo%u, and lets nothing expire there. Keep a timer "
+                "on each node that runs `" CTL_NAME
+                " pgbackrest --repo=%u --expire-auto --type=full backup`; it succeeds on the "
+                "primary.\n",
+                number, number);
+        }
+    }
 }
 
 /* `condition` is one of test(1). REFUSED if it is false. */

@@ -22,7 +22,7 @@ MUST_CHECK enum status repository_read(
     const struct repository *repository, struct backups *backups, struct err *err);
 
 /* Fails if this machine has no pgBackRest, or one that is too old for this major version of
- * PostgreSQL. */
+ * PostgreSQL. It only warns if that is in doubt. */
 MUST_CHECK enum status repository_check_program(
     const struct repository *repository, uint32_t major, struct err *err);
 
@@ -44,6 +44,9 @@ bool repository_ignores_passphrase(const struct repository *repository);
 MUST_CHECK enum status repository_check_options(
     const struct repository *repository, struct err *err);
 
+/* Prints what the user must do for each repository beside repo1. */
+void repository_tell_of_others(const struct repository *repository);
+
 /* 45 for version 2.45; see backups_read_version(). */
 MUST_CHECK enum status repository_read_version(
     const struct repository *repository, uint32_t *version, struct err *err);
@@ -62,6 +65,13 @@ MUST_CHECK enum status repository_run_slow(
     const struct repository *repository, const struct backups_call *call, char **output,
     struct err *err);
 
+/* Runs a function as a short call: in a process of its own, as PostgreSQL's user, and with the time
+ * limit. If the function fails, the status is REFUSED. */
+typedef enum status repository_work(const void *argument, struct err *err);
+MUST_CHECK enum status repository_do(
+    const struct repository *repository, repository_work *work, const void *argument,
+    struct err *err);
+
 struct repository_reader {
     void (*take)(void *owner, const char *bytes, size_t count);
     void *owner;
@@ -73,10 +83,10 @@ MUST_CHECK enum status repository_stream(
     const struct repository *repository, const struct backups_call *call,
     const struct repository_reader *reader, struct err *err);
 
-/* Runs a call without a time limit, and with the output of this process. `host` and `password` are
- * PostgreSQL's, or NULL. True if it has succeeded. */
+/* Runs a call without a time limit, and with the output of this process. `how` may add a password,
+ * a variable and `gives_up`. True if it has succeeded. */
+struct run;
 MUST_CHECK bool repository_run_shown(
-    const struct repository *repository, const struct backups_call *call, const char *host,
-    const char *password);
+    const struct repository *repository, const struct backups_call *call, const struct run *how);
 
 #endif

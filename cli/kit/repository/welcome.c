@@ -9,6 +9,7 @@
 #include "cli/kit/plan/settle.h"
 #include "cli/kit/repository/marks.h"
 #include "cli/kit/repository/repository_sys.h"
+#include "cli/kit/repository/share_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
 #include "conf/backup.h"
@@ -151,10 +152,11 @@ enum status welcome_check_first(const char *directory, const struct node *root, 
         return ERR(
             err, REFUSED,
             "\"%s\" has the backups of another cluster with the name %s; give another directory, "
-            "or another name with --cluster",
+            "or another name with --cluster. To bring that cluster back, use `setup --from-backup`",
             directory, repository.backup.stanza);
     }
-    return STATUS_OK;
+    repository_tell_of_others(&repository);
+    return share_check_links(&repository, err);
 }
 
 enum status welcome_tell(struct ctl *ctl, struct text *out, struct err *err)
