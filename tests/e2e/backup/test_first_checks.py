@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 import net
-from empty_machine import SETTINGS, empty_machines
+from empty_machine import SETTINGS, empty_machines, wait_for
 from lab import POSTGRES_PROGRAMS
 from repository import AS_POSTGRES, skip_unless_it_knows_postgresql
 
@@ -32,7 +32,6 @@ def make_share(machine, name):
 def one_machine():
     skip_unless_it_knows_postgresql()
     with empty_machines(["n1"]) as machines:
-        (machines["n1"].root / "run/systemd/system").mkdir(parents=True)
         yield machines["n1"]
 
 
@@ -71,6 +70,7 @@ def test_the_retention_of_the_user_is_not_overridden_in_silence(machine):
     assert "as repo1-retention-full=30" in run(machine, 0, *SETUP, make_share(machine, "first"))
     settings = yaml.safe_load((machine.root / SETTINGS).read_text())
     assert not {"keep", "keep_days"} & set(settings["bootstrap"]["dcs"]["auto_backup"])
+    wait_for(lambda: machine.run(*ENABLE)[0] == 0, "a node that serves")
     said = run(machine, 0, *ENABLE, make_share(machine, "second"))
     assert "and not repo1-retention-full=30" in said and "repo2" not in said
     assert "keep_days" not in run(machine, 0, "pgbatonctl", "show-config")
