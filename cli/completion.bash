@@ -31,8 +31,8 @@ _pgbatonctl()
         words=${value//|/ }
     elif [[ -z $value && $current == -* ]]; then
         words="$(grep -oE -- '^  -[^ ]+( --[^ ]+)?' <<<"$help" | tr -d ,) --help"
-    elif [[ -z $value && -z $command ]]; then
-        words=$(sed -nE 's/^  ([a-z][a-z-]*)  .*/\1/p' <<<"$help")
+    elif [[ -z $value && (-z $command || $command == help) ]]; then
+        words=$("$program" --help 2>/dev/null | sed -nE 's/^  ([a-z][a-z-]*)  .*/\1/p')
     elif [[ -z $value || $value == MEMBER ]]; then
         words=$(timeout 2 "${COMP_WORDS[@]:0:i}" list -f tsv 2>/dev/null | tail -n +2 | cut -f 1,2)
     fi

@@ -20,7 +20,7 @@ static const struct help {
      "Run this as root on the first machine of a new cluster. It makes the settings and passwords "
      "of all nodes, and shows a code. Each other machine then runs `pgbatonctl join` with that "
      "code. With --from-backup the cluster begins with the data of a backup.",
-     {"setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --vip 10.0.0.50/24"},
+     {"setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --vip 10.0.0.50/24 --tls --backup /srv/backup --tune"},
      "Whoever has the code gets the passwords of the cluster. With --mode async a failover may "
      "lose the last commits. --undo stops PostgreSQL on this machine."},
     {"join",
@@ -257,6 +257,11 @@ static const struct help {
      {"state dump >state.yaml", "state load state.yaml"},
      "`load` replaces the configuration of the cluster. The file has none of PostgreSQL's data, "
      "so it is no backup."},
+    {"help",
+     "Lists all commands. With the name of a command it explains that one, as the option --help "
+     "behind that command does. It needs neither settings nor a cluster.",
+     {"help switchover"},
+     "None. It does not run the command."},
 };
 /* clang-format on */
 

@@ -8,49 +8,96 @@
 #include "cli/help.h"
 #include "cli/options_sys.h"
 
+/* --help shows the groups in this order, so that the daily commands come first. */
+enum group {
+    LOOK,
+    OPERATE,
+    BACK_UP,
+    REPAIR,
+    SET_UP,
+    STANDBY,
+    ASK
+};
+
+static const char *const group_headings[] = {
+    [LOOK] = "Look at the cluster",
+    [OPERATE] = "Operate it",
+    [BACK_UP] = "Back up and restore",
+    [REPAIR] = "Repair it after a fault",
+    [SET_UP] = "Set up, upgrade or remove nodes",
+    [STANDBY] = "Run a standby cluster for disaster recovery",
+    [ASK] = "Get help",
+};
+
+static ctl_command cmd_help;
+
+/* clang-format off */
 static const struct command_row {
+    enum group group;
     const char *name;
     ctl_command *run;
     const char *purpose;
 } commands[] = {
-    {"setup",           cmd_setup,           "begin a new cluster on this machine"               },
-    {"join",            cmd_join,            "make this machine a node of a cluster"             },
-    {"adopt",           cmd_adopt,           "take a cluster over from Patroni"                  },
-    {"tune",            cmd_tune,            "fit PostgreSQL to the machines; use the watchdog"  },
-    {"tls",             cmd_tls,             "turn on TLS, or print the certificate authority"   },
-    {"check",           cmd_check,           "find what is wrong, and say what helps"            },
-    {"list",            cmd_list,            "show the members"                                  },
-    {"topology",        cmd_topology,        "show the members as a tree below the leader"       },
-    {"history",         cmd_history,         "show the changes of the primary"                   },
-    {"why",             cmd_why,             "explain the last change of the primary"            },
-    {"lost",            cmd_lost,            "show transactions that failovers have lost"        },
-    {"support",         cmd_support,         "collect what a supporter needs, in one file"       },
-    {"dsn",             cmd_dsn,             "print how to connect to a member"                  },
-    {"query",           cmd_query,           "run SQL on a member"                               },
-    {"version",         cmd_version,         "print versions"                                    },
-    {"switchover",      cmd_switchover,      "change the primary without loss, now or later"     },
-    {"failover",        cmd_failover,        "promote a replica when the primary is lost"        },
-    {"restart",         cmd_restart,         "restart PostgreSQL on members"                     },
-    {"restart-daemon",  cmd_restart_daemon,  "replace the daemon here, while PostgreSQL runs on" },
-    {"backup",          cmd_backup,          "turn backups on, list or verify them, or make one" },
-    {"pgbackrest",      cmd_pgbackrest,      "run pgBackRest with the stanza of the cluster"     },
-    {"upgrade",         cmd_upgrade,         "upgrade PostgreSQL to a new major version"         },
-    {"restore",         cmd_restore,         "go back to a point in time, or make a copy of it"  },
-    {"reload",          cmd_reload,          "reload the settings of members"                    },
-    {"reinit",          cmd_reinit,          "rebuild replicas from scratch"                     },
-    {"flush",           cmd_flush,           "cancel a scheduled restart or switchover"          },
-    {"member",          cmd_member,          "show, add, replace or remove nodes"                },
-    {"recover",         cmd_recover,         "go on with one node when the quorum is lost"       },
-    {"remove",          cmd_remove,          "delete the state of a stopped cluster on this node"},
-    {"pause",           cmd_pause,           "switch automatic failover off"                     },
-    {"resume",          cmd_resume,          "switch automatic failover on"                      },
-    {"invite-cluster",  cmd_invite_cluster,  "let a second site become a standby cluster"        },
-    {"demote-cluster",  cmd_demote_cluster,  "turn the cluster into a standby of another one"    },
-    {"promote-cluster", cmd_promote_cluster, "give a standby cluster a primary of its own"       },
-    {"show-config",     cmd_show_config,     "print the cluster's configuration"                 },
-    {"edit-config",     cmd_edit_config,     "change the cluster's configuration"                },
-    {"state",           cmd_state,           "save the cluster's configuration, or load it"      },
+    {LOOK, "list", cmd_list, "show the members"},
+    {LOOK, "check", cmd_check, "find what is wrong, and say what helps"},
+    {LOOK, "why", cmd_why, "explain the last change of the primary"},
+    {LOOK, "history", cmd_history, "show the changes of the primary"},
+    {LOOK, "topology", cmd_topology, "show the members as a tree below the leader"},
+    {LOOK, "dsn", cmd_dsn, "print how to connect to a member"},
+    {LOOK, "query", cmd_query, "run SQL on a member"},
+
+    {OPERATE, "switchover", cmd_switchover, "change the primary without loss, now or later"},
+    {OPERATE, "restart", cmd_restart, "restart PostgreSQL on members"},
+    {OPERATE, "reload", cmd_reload, "reload the settings of members"},
+    {OPERATE, "show-config", cmd_show_config, "print the cluster's configuration"},
+    {OPERATE, "edit-config", cmd_edit_config, "change the cluster's configuration"},
+    {OPERATE, "pause", cmd_pause, "switch automatic failover off"},
+    {OPERATE, "resume", cmd_resume, "switch automatic failover on"},
+    {OPERATE, "flush", cmd_flush, "cancel a scheduled restart or switchover"},
+
+    {BACK_UP, "backup", cmd_backup, "turn backups on, list or verify them, or make one"},
+    {BACK_UP, "restore", cmd_restore, "point-in-time recovery (PITR), also into a copy"},
+    {BACK_UP, "pgbackrest", cmd_pgbackrest, "run pgBackRest with the stanza of the cluster"},
+    {BACK_UP, "state", cmd_state, "save the cluster's configuration, or load it"},
+
+    {REPAIR, "failover", cmd_failover, "promote a replica when the primary is lost"},
+    {REPAIR, "reinit", cmd_reinit, "rebuild replicas from scratch"},
+    {REPAIR, "lost", cmd_lost, "show transactions that failovers have lost"},
+    {REPAIR, "recover", cmd_recover, "go on with one node when the quorum is lost"},
+
+    {SET_UP, "setup", cmd_setup, "begin a new cluster on this machine"},
+    {SET_UP, "join", cmd_join, "make this machine a node of a cluster"},
+    {SET_UP, "adopt", cmd_adopt, "take a cluster over from Patroni"},
+    {SET_UP, "member", cmd_member, "show, add, replace or remove nodes"},
+    {SET_UP, "tls", cmd_tls, "turn on TLS, or print the certificate authority"},
+    {SET_UP, "tune", cmd_tune, "fit PostgreSQL to the machines; use the watchdog"},
+    {SET_UP, "upgrade", cmd_upgrade, "upgrade PostgreSQL to a new major version"},
+    {SET_UP, "restart-daemon", cmd_restart_daemon,
+     "replace the daemon here, while PostgreSQL runs on"},
+    {SET_UP, "remove", cmd_remove, "delete the state of a stopped cluster on this node"},
+
+    {STANDBY, "invite-cluster", cmd_invite_cluster, "let a second site become a standby cluster"},
+    {STANDBY, "promote-cluster", cmd_promote_cluster,
+     "give a standby cluster a primary of its own"},
+    {STANDBY, "demote-cluster", cmd_demote_cluster,
+     "turn the cluster into a standby of another one"},
+
+    {ASK, "help", cmd_help, "list the commands, or explain one"},
+    {ASK, "support", cmd_support, "collect what a supporter needs, in one file"},
+    {ASK, "version", cmd_version, "print versions"},
 };
+/* clang-format on */
+
+/* The man page and the completion take a line that is indented by two blanks for a command. */
+static void print_group(enum group group, FILE *stream)
+{
+    (void)fprintf(stream, "\n %s:\n", group_headings[group]);
+    for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
+        if (commands[i].group == group) {
+            (void)fprintf(stream, "  %-16s %s\n", commands[i].name, commands[i].purpose);
+        }
+    }
+}
 
 static int help(const struct options_spec specs[], size_t spec_count, bool mistake)
 {
@@ -58,11 +105,11 @@ static int help(const struct options_spec specs[], size_t spec_count, bool mista
     const int status = ctl_usage("[OPTION]... COMMAND [ARGUMENT]...", specs, spec_count, mistake);
 
     (void)fputs("\nCommands:\n", stream);
-    for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-        (void)fprintf(stream, "  %-16s %s\n", commands[i].name, commands[i].purpose);
+    for (size_t group = 0; group < ARRAY_SIZE(group_headings); group++) {
+        print_group((enum group)group, stream);
     }
     (void)fputs(
-        "\n" CTL_NAME " COMMAND --help explains a command, with an example and its danger.\n",
+        "\n" CTL_NAME " help COMMAND explains a command, with an example and its danger.\n",
         stream);
     return status;
 }
@@ -134,8 +181,9 @@ static bool asks_for_help(int argc, char *const argv[])
 static int run(
     ctl_command *command, const char *file, const char *hosts, bool insecure, int argc, char **argv)
 {
-    /* These make the settings. */
-    const bool has_settings = command != cmd_setup && command != cmd_join && command != cmd_adopt;
+    /* These make the settings, or need none. */
+    const bool has_settings =
+        command != cmd_setup && command != cmd_join && command != cmd_adopt && command != cmd_help;
     struct ctl *ctl = NULL;
     struct err err;
     int status;
@@ -178,6 +226,25 @@ static int explain(const struct command_row *command, int argc, char **argv)
     return status;
 }
 
+/* `help COMMAND`. main() answers a bare `help`, because it has the options of the program. */
+static int cmd_help(struct ctl *ctl, int argc, char **argv)
+{
+    const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
+    const struct command_row *command = NULL;
+    char option[] = "--help";
+
+    (void)ctl;
+    if (!call.ok || call.count == 0) {
+        return ctl_call_usage(&call, "help [COMMAND]");
+    }
+    command = find(call.words[0]);
+    if (command == NULL) {
+        return no_command(call.words[0]);
+    }
+    /* Further words, as in `help member add`, are explained with their command. */
+    return explain(command, 2, (char *[]){call.words[0], option, NULL});
+}
+
 int main(int argc, char **argv)
 {
     const char *file = file_from_environment();
@@ -218,6 +285,9 @@ int main(int argc, char **argv)
     command = find(argv[first]);
     if (command == NULL) {
         return no_command(argv[first]);
+    }
+    if (command->run == cmd_help && first + 1 == argc) {
+        return help(specs, ARRAY_SIZE(specs), false);
     }
     if (asks_for_help(argc - first, argv + first)) {
         return explain(command, argc - first, argv + first);

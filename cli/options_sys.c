@@ -9,12 +9,17 @@
 #include "base/name.h"
 #include "base/text.h"
 
-#define SPECS_MAX  32
+#define SPECS_MAX  40
 #define NAMES_SIZE 64
 
 /* Codes of long options are the place in the table plus this; letters are far below. */
 #define CODE_BASE 1000
 #define CODE_HELP 999
+
+static bool is_heading(const struct options_spec *spec)
+{
+    return spec->name == NULL;
+}
 
 /* "-r, --role ROLE" */
 static void add_names(const struct options_spec *spec, struct text *text)
@@ -35,13 +40,18 @@ void options_describe(const struct options_spec specs[], size_t count, FILE *str
     size_t width = 0;
 
     for (size_t i = 0; i < count; i++) {
+        if (is_heading(&specs[i])) {
+            continue;
+        }
         text_init(&text, names, sizeof names);
         add_names(&specs[i], &text);
         ASSERT(!text_overflowed(&text));
         width = specs[i].purpose != NULL && text.length > width ? text.length : width;
     }
     for (size_t i = 0; i < count; i++) {
-        if (specs[i].purpose != NULL) {
+        if (is_heading(&specs[i])) {
+            (void)fprintf(stream, "\n %s:\n", specs[i].purpose);
+        } else if (specs[i].purpose != NULL) {
             text_init(&text, names, sizeof names);
             add_names(&specs[i], &text);
             (void)fprintf(stream, "  %-*s  %s\n", (int)width, names, specs[i].purpose);
@@ -115,6 +125,7 @@ enum options_result options_parse(
     struct option longs[SPECS_MAX + 2] = {{0}};
     char letters[2 * SPECS_MAX + 2];
     struct text text;
+    size_t long_count = 0;
     int code;
 
     ASSERT(count <= SPECS_MAX);
@@ -123,10 +134,13 @@ enum options_result options_parse(
     for (size_t i = 0; i < count; i++) {
         const int has_value = specs[i].flag != NULL ? no_argument : required_argument;
 
-        longs[i] = (struct option){specs[i].name, has_value, NULL, CODE_BASE + (int)i};
+        if (is_heading(&specs[i])) {
+            continue;
+        }
+        longs[long_count++] = (struct option){specs[i].name, has_value, NULL, CODE_BASE + (int)i};
         add_short(&specs[i], &text);
     }
-    longs[count] = (struct option){"help", no_argument, NULL, CODE_HELP};
+    longs[long_count] = (struct option){"help", no_argument, NULL, CODE_HELP};
     ASSERT(!text_overflowed(&text));
 
     optind = 0; /* Starts anew: the program's own options were parsed before a command's. */

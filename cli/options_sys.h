@@ -63,4 +63,11 @@ MUST_CHECK enum options_result options_parse(
  * completion of the shell reads them. */
 void options_describe(const struct options_spec specs[], size_t count, FILE *stream);
 
+/* A row of a long table that is no option, and so has no name. options_describe() prints it above
+ * the options that follow. */
+#define OPTIONS_HEADING(heading) \
+    {                            \
+        .purpose = (heading)     \
+    }
+
 #endif

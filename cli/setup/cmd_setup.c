@@ -395,6 +395,20 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
     struct choice *choice = &job.choice;
     bool undoes = false;
     const struct options_spec specs[] = {
+        OPTIONS_HEADING("For most clusters"),
+        OPTION_VALUE(
+            "vip", 0, &choice->vip, "ADDRESS/BITS",
+            "a virtual IP (VIP) that the primary always has"),
+        OPTION_FLAG(
+            "tls", 0, &choice->has_tls,
+            "the cluster gets its own certificate authority, and clients must use TLS"),
+        OPTION_VALUE(
+            "backup", 0, &choice->backup, "DIR",
+            "pgBackRest makes backups into this directory, which all nodes share"),
+        OPTION_FLAG(
+            "tune", 0, &choice->tunes,
+            "fit PostgreSQL to the smallest node, and use the watchdogs"),
+        OPTIONS_HEADING("The cluster and its nodes"),
         OPTION_VALUE("cluster", 0, &choice->scope, "NAME", "the name of the cluster; default ha"),
         OPTION_VALUE(
             "mode", 0, &choice->mode, "quorum|async",
@@ -403,35 +417,26 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE(
             "ttl", 0, &choice->ttl, "SECONDS",
             "a lost primary is replaced within about this time; default 2"),
-        OPTION_VALUE(
-            "vip", 0, &choice->vip, "ADDRESS/BITS", "an address that the primary always has"),
-        OPTION_VALUE(
-            "proxy-vip", 0, &choice->proxy_vip, "ADDRESS/BITS",
-            "an address for the machines with HAProxy; writes keepalived.conf"),
-        OPTION_FLAG(
-            "tls", 0, &choice->has_tls,
-            "the cluster gets its own certificate authority, and clients must use TLS"),
-        OPTION_LIST(
-            "tls-name", 0, &choice->tls_names, "HOST",
-            "the same as --tls, and the certificates also have this name or address"),
-        OPTION_FLAG(
-            "pgbouncer", 0, &job.plan.has_pgbouncers,
-            "each node has a PgBouncer, whose clients wait during a planned change"),
-        OPTION_FLAG(
-            "tune", 0, &choice->tunes,
-            "fit PostgreSQL to the smallest node, and use the watchdogs"),
         OPTION_LIST(
             "witness", 0, &choice->witnesses, "NAME", "this node votes and runs no PostgreSQL"),
         OPTION_VALUE(
             "postgresql", 0, &choice->major, "VERSION",
             "a version such as 17; default the newest one here"),
-        OPTION_VALUE(
-            "backup", 0, &choice->backup, "DIR",
-            "pgBackRest makes backups into this directory, which all nodes share"),
         OPTION_VALUE("data-dir", 0, &choice->data_dir, "DIR", "where PostgreSQL keeps its data"),
         OPTION_VALUE(
             "port", 0, &choice->port, "NUMBER",
             "of PostgreSQL; default 5432, or with --lost the old one"),
+        OPTIONS_HEADING("For clients"),
+        OPTION_FLAG(
+            "pgbouncer", 0, &job.plan.has_pgbouncers,
+            "each node has a PgBouncer, whose clients wait during a planned change"),
+        OPTION_VALUE(
+            "proxy-vip", 0, &choice->proxy_vip, "ADDRESS/BITS",
+            "an address for the machines with HAProxy; writes keepalived.conf"),
+        OPTION_LIST(
+            "tls-name", 0, &choice->tls_names, "HOST",
+            "the same as --tls, and the certificates also have this name or address"),
+        OPTIONS_HEADING("Begin with data that you have"),
         OPTION_FLAG(
             "from-server", 0, &choice->from_server,
             "begin with the server that runs here; its data directory may follow"),
@@ -459,6 +464,7 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "a superuser that they have; default postgres"),
         OPTION_FLAG(
             "check", 0, &choice->checks, "with a source of data: only check, and change nothing"),
+        OPTIONS_HEADING("For scripts, and to begin anew"),
         MEETING_OPTION(&job.meeting),
         OPTION_FLAG(
             "undo", 0, &undoes,

@@ -380,6 +380,8 @@ def test_help_needs_no_settings(cluster):
 
 @pytest.mark.parametrize("words, expected", [
     (["to"], {"topology"}),
+    (["help", "to"], {"topology"}),
+    (["setup", "--from"], {"--from-server", "--from-backup"}),
     (["list", "--t"], {"--timestamp"}),
     (["list", "-f", "j"], {"json"}),
     (["list", "--format", "=", "y"], {"yaml"}),
