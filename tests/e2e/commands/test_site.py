@@ -23,6 +23,24 @@ SEARCHES = {
     "enable SSL": "tls.html",
     "upgrade PostgreSQL": "upgrades.html",
     "disk full": "troubleshooting.html#a-disk-is-full",
+    "high availability": "concepts.html",
+    "hardware requirements": "install.html#hardware-requirements",
+    "node down": "troubleshooting.html#a-node-is-down",
+    "failback": "switchover.html#failback",
+    "arbiter": "membership.html#two-machines-and-a-witness",
+    "connection pooling": "pgbouncer.html",
+    "read replica": "membership.html#read-replicas",
+    "load balancing reads": "haproxy.html",
+    "replication lag": "monitoring.html#replication-lag",
+    "VIP": "floating-address.html",
+    "floating address": "floating-address.html",
+    "CA": "tls.html",
+    "TLS": "tls.html",
+    "HAProxy": "haproxy.html",
+    "PgBouncer": "pgbouncer.html",
+    "disk space": "troubleshooting.html#a-disk-is-full",
+    "maintenance mode": "pause.html",
+    "disaster recovery": "standby-cluster.html",
     "why": "why.html",
     "watchd": "watchdog.html",
 }
@@ -110,11 +128,14 @@ def test_one_search_from_a_folder_finds_each_common_task(site, page):
     type_query(page, "xyzzy:<b9>")
     page.submit("form")
     page.see("#count", "Nothing matches “xyzzy:<b9>”")
+    misses = {}
     for query, place in SEARCHES.items():
         type_query(page, query)
         page.see("#count", query)
         first = page.evaluate("document.querySelector('#results a').getAttribute('href')")
-        assert first.startswith(f"docs/{place}"), query
+        if not first.startswith(f"docs/{place}"):
+            misses[query] = first
+    assert not misses
     page.click("#results a")
     page.see("nav [aria-current]", "The watchdog")
     assert not page.complaints
