@@ -29,7 +29,8 @@ static const char *const group_headings[] = {
     [ASK] = "Get help",
 };
 
-static ctl_command cmd_help;
+/* It has no file of its own, because it reads the table below. */
+static ctl_command run_help;
 
 /* clang-format off */
 static const struct command_row {
@@ -82,7 +83,7 @@ static const struct command_row {
     {STANDBY, "demote-cluster", cmd_demote_cluster,
      "turn the cluster into a standby of another one"},
 
-    {ASK, "help", cmd_help, "list the commands, or explain one"},
+    {ASK, "help", run_help, "list the commands, or explain one"},
     {ASK, "support", cmd_support, "collect what a supporter needs, in one file"},
     {ASK, "version", cmd_version, "print versions"},
 };
@@ -183,7 +184,7 @@ static int run(
 {
     /* These make the settings, or need none. */
     const bool has_settings =
-        command != cmd_setup && command != cmd_join && command != cmd_adopt && command != cmd_help;
+        command != cmd_setup && command != cmd_join && command != cmd_adopt && command != run_help;
     struct ctl *ctl = NULL;
     struct err err;
     int status;
@@ -227,7 +228,7 @@ static int explain(const struct command_row *command, int argc, char **argv)
 }
 
 /* `help COMMAND`. main() answers a bare `help`, because it has the options of the program. */
-static int cmd_help(struct ctl *ctl, int argc, char **argv)
+static int run_help(struct ctl *ctl, int argc, char **argv)
 {
     const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
     const struct command_row *command = NULL;
@@ -286,7 +287,7 @@ int main(int argc, char **argv)
     if (command == NULL) {
         return no_command(argv[first]);
     }
-    if (command->run == cmd_help && first + 1 == argc) {
+    if (command->run == run_help && first + 1 == argc) {
         return help(specs, ARRAY_SIZE(specs), false);
     }
     if (asks_for_help(argc - first, argv + first)) {
