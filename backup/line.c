@@ -131,15 +131,21 @@ static uint32_t next_timeline(const struct backups_source *source, uint32_t time
     return next == UINT64_MAX ? 0 : (uint32_t)next;
 }
 
-/* The newest backup that was made on this timeline; NULL: there is none. */
+/* The newest backup of this timeline, or NULL. One that names its cluster comes first, because
+ * those of a user's timer do not. */
 static const struct backups_item *find_backup_on(const struct backups *backups, uint32_t timeline)
 {
-    for (uint32_t i = backups->count; i > 0; i--) {
-        if (backups->items[i - 1].is_current && backups->items[i - 1].timeline == timeline) {
-            return &backups->items[i - 1];
+    const struct backups_item *found = NULL;
+
+    for (uint32_t i = 0; i < backups->count; i++) {
+        const struct backups_item *item = &backups->items[i];
+
+        if (item->is_current && item->timeline == timeline &&
+            (found == NULL || found->cluster == 0 || item->cluster != 0)) {
+            found = item;
         }
     }
-    return NULL;
+    return found;
 }
 
 static bool has_grown_since(
