@@ -148,6 +148,14 @@ static void keep_note(
     }
 }
 
+static bool has_new_full(const struct backups *before, const struct backups *found)
+{
+    const struct backups_item *known = backups_newest_full(before);
+    const struct backups_item *full = backups_newest_full(found);
+
+    return known != NULL && full != NULL && !text_equal(known->label, full->label);
+}
+
 static void take_backups(const struct schedule_turn *turn, const struct backups *found)
 {
     struct schedule *schedule = turn->schedule;
@@ -156,6 +164,9 @@ static void take_backups(const struct schedule_turn *turn, const struct backups 
     const struct backups_note damage = look->found.damage;
 
     schedule_note_expiry(turn, found);
+    if (has_new_full(&look->found, found)) {
+        schedule->chores.has_tried_verify = false; /* A user or a timer may have made it. */
+    }
     look->found = *found;
     look->found.segment_bytes = turn->facts->segment_bytes;
     look->is_of_primary = schedule->node.primary_ms != 0;
