@@ -1,0 +1,47 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "backup/line.h"
+
+/* A restore has begun timeline 2 in the middle of timeline 1, and its history is lost. */
+static void test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on(void **state)
+{
+    static const struct backups_archive archive = {
+        .segment_bytes = 0x1000000,
+        .run_count = 1,
+        .runs = {{.timeline = 1, .end_lsn = 0x9000000}}};
+    struct backups_item items[] = {
+        {.is_current = true,
+         .timeline = 1,
+         .cluster = 7,
+         .start_segment = "000000010000000000000002"},
+        {.is_current = true,
+         .timeline = 2,
+         .cluster = 7,
+         .start_segment = "000000020000000000000004"},
+        {.is_current = true,
+         .timeline = 2,
+         .cluster = 0,
+         .start_segment = "000000020000000000000005"},
+    };
+    const struct backups backups = {.count = ARRAY_SIZE(items), .items = items};
+    const struct backups_source source = {.backups = &backups, .archive = &archive};
+
+    (void)state;
+    assert_int_equal(line_find_last(&source, UINT32_MAX), 2);
+    items[1].cluster = 8;
+    assert_int_equal(line_find_last(&source, UINT32_MAX), 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
