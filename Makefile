@@ -11,6 +11,7 @@ PREFIX  ?= /usr/local
 PYTHON  ?= /usr/bin/python3
 SEED    ?= 1
 SEEDS   ?= 200
+YEARS   ?= 10
 HOURS   ?= 0.1
 NODES   ?= 3
 MINUTES ?= 30
@@ -40,6 +41,7 @@ GUARD_SRC := $(filter-out $(MAINS),$(filter pgctl/guard/%,$(SRC)))
 CLI_SRC   := $(filter-out $(MAINS),$(filter cli/%,$(SRC)))
 LIB_SRC   := $(filter-out $(MAINS) $(GUARD_SRC) $(CLI_SRC),$(SRC))
 SIM_SRC   := $(wildcard tests/sim/*.c)
+YEARS_SRC := $(wildcard tests/years/*.c)
 
 # The fakes stand in for parts of these two folders, and need them.
 TEST_LIB_SRC := $(wildcard tests/lib/*.c) $(if $(filter raft ha,$(FOLDERS)),$(wildcard tests/fake/*.c))
@@ -65,6 +67,7 @@ PROGRAMS := $(if $(filter daemon/main.c,$(SRC)),$(OUT)/pgbaton) \
 	$(if $(filter pgctl/guard/main.c,$(SRC)),$(OUT)/pgbaton-guard) \
 	$(if $(filter cli/main.c,$(SRC)),$(OUT)/pgbatonctl)
 SIM := $(if $(SIM_SRC),$(OUT)/pgbaton-sim)
+YEARS_SIM := $(if $(YEARS_SRC),$(OUT)/pgbaton-years)
 DRILL := $(OUT)/tests/jepsen/hardware.so $(OUT)/tests/jepsen/pgbaton-guard
 
 # What a pure file may not do is proved by `make purity`. act.c, assert.c and log.c
@@ -73,7 +76,7 @@ PURE := $(filter-out $(foreach s,$(SUFFIXES_IO),%_$(s).c) base/act.c base/assert
 	daemon/% cli/%, $(LIB_SRC) $(GUARD_SRC))
 
 FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib tests/fake tests/sim \
-	tests/fuzz tests/jepsen tests/model tests/model/votes tests/vm,$(f)/*.c $(f)/*.cpp $(f)/*.h))
+	tests/fuzz tests/jepsen tests/model tests/model/votes tests/vm tests/years,$(f)/*.c $(f)/*.cpp $(f)/*.h))
 
 # --- Flags. The compiler and pkg-config are asked only when something is to be compiled, so ---
 # --- that `make deps` works on a machine that has neither. ---
@@ -143,7 +146,7 @@ install_packages = tests/install-packages.sh $(1:%=packages/%.txt)
 .SECONDARY:
 .DELETE_ON_ERROR:
 .PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-io build-tests \
-	compile-tests docs io keys layers lint purity sim tidy unit
+	compile-tests docs io keys layers lint purity sim tidy unit years
 
 # The programs: pgbaton, pgbaton-guard, pgbatonctl.
 all: $(LIBS) $(PROGRAMS)
@@ -152,7 +155,7 @@ all: $(LIBS) $(PROGRAMS)
 build-all: build-tests build-clusters
 
 # What the simulator, the end-to-end tests and the drills run.
-build-clusters: all $(SIM) $(DRILL)
+build-clusters: all $(SIM) $(YEARS_SIM) $(DRILL)
 
 build-tests: build-io $(UNIT)
 
@@ -192,6 +195,10 @@ io: $(IO) $(PROGRAMS)
 sim: $(SIM)
 	@$(SIM) --seed=$(SEED) --seeds=$(SEEDS) $(if $(filter-out 1,$(SEEDS)),--coverage)
 
+# Simulated years of backups, one for each seed: make years SEED=1 YEARS=100
+years: $(YEARS_SIM)
+	@$(YEARS_SIM) --seed=$(SEED) --years=$(YEARS)
+
 # The process of a seed ends with _exit(), which would write no profile. Other builds show the warnings.
 CAMPAIGN       := build/campaign/pgbaton-sim
 CAMPAIGN_FLAGS := -O3 -march=native -flto=auto -fno-stack-protector -fomit-frame-pointer -g0 -w -D_exit=exit
@@ -225,7 +232,7 @@ model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
 e2e:
 	@$(call install_packages,backup jdbc site releases)
-	@$(MAKE) --no-print-directory all $(DRILL)
+	@$(MAKE) --no-print-directory all $(YEARS_SIM) $(DRILL)
 	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
 		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
 
@@ -249,7 +256,7 @@ e2e-backup: deps
 
 # Backups, restores and S3 with the newest pgBackRest that Debian has.
 e2e-pgbackrest: deps
-	@$(MAKE) --no-print-directory all
+	@$(MAKE) --no-print-directory all $(YEARS_SIM)
 	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" PGBATON_BUILD=$(abspath $(OUT)) \
 		$(PYTHON) -m pytest -q -ra -n $(CORES) --dist loadfile tests/e2e/backup
 
@@ -529,6 +536,9 @@ $(OUT)/tests/fuzz/%: $(OUT)/tests/fuzz/%.o $(LIBS)
 $(OUT)/pgbaton-sim: $(SIM_SRC:%.c=$(OUT)/%.o) $(OUT)/libtest.a $(OUT)/libguard.a $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) -lm
 
+$(OUT)/pgbaton-years: $(YEARS_SRC:%.c=$(OUT)/%.o) $(OUT)/libpgbaton.a
+	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) -lm
+
 # Always for speed: what is checked is the protocol, not this program.
 # Service may need many epochs to come back, and they make the states larger.
 $(OUT)/model-back: MODEL_FLAGS := -DMODEL_EPOCHS=7
@@ -539,5 +549,5 @@ $(OUT)/model $(OUT)/model-back $(OUT)/model-votes:
 	$(call say,CXX) $(CXX) -std=c++17 -O2 -Wall -Wextra -Wshadow -Werror -I. $(MODEL_FLAGS) -o $@ $(filter %.cpp,$^)
 
 ifdef FLAGS
--include $(patsubst %.c,$(OUT)/%.d,$(SRC) $(TEST_LIB_SRC) $(SIM_SRC) $(UNIT_SRC) $(IO_SRC) $(FUZZ_SRC))
+-include $(patsubst %.c,$(OUT)/%.d,$(SRC) $(TEST_LIB_SRC) $(SIM_SRC) $(YEARS_SRC) $(UNIT_SRC) $(IO_SRC) $(FUZZ_SRC))
 endif

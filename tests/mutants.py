@@ -61,22 +61,23 @@ class Bug(NamedTuple):
 
 
 class Test(NamedTuple):
-    level: str  # sim, unit, io or e2e
+    level: str  # sim, years, unit, io or e2e
     name: str  # A seed, a program, or a file of pytest.
-    part: str = ""  # One test of a unit program, or words for pytest's -k.
+    part: str = ""  # A number of years, one test of a unit program, or words for pytest's -k.
 
     def __str__(self) -> str:
         return f"{self.level}: {self.name} {self.part}".rstrip()
 
     def exists(self) -> bool:
-        if self.level == "sim":
+        if self.level in ("sim", "years"):
             return self.name.isdigit()
         pattern = f"*/{self.name}" if self.level == "e2e" else f"{self.name}.c"
         return any(self.level != "unit" or f"void {self.part}" in path.read_text()
                    for path in ROOT.glob(f"tests/{self.level}/{pattern}"))
 
     def programs(self) -> list[str]:
-        return {"sim": ["pgbaton-sim"], "unit": [f"tests/unit/{self.name}"],
+        return {"sim": ["pgbaton-sim"], "years": ["pgbaton-years"],
+                "unit": [f"tests/unit/{self.name}"],
                 "io": [f"tests/io/{self.name}", *PROGRAMS], "e2e": PROGRAMS}[self.level]
 
 
@@ -218,6 +219,9 @@ def failure(test: Test, folder: str) -> str | None:
     if test.level == "sim":
         status, output = run([*limited, f"--seed={test.name}", "--quiet"])
         has_run = re.search(r"^(1 passed, 0|0 passed, 1) failed$", output, re.MULTILINE)
+    elif test.level == "years":
+        status, output = run([*limited, f"--seed={test.name}", f"--years={test.part}", "--stop"])
+        has_run = re.search(r"^\d+ passed, [01] failed$", output, re.MULTILINE)
     elif test.level == "unit":
         status, output = run(limited, CMOCKA_TEST_ABORT="1", TEST_ONLY=test.part or "*")
         has_run = re.search(r"^\[=+\] Running ", output, re.MULTILINE)
@@ -368,14 +372,15 @@ def plant_all(bugs: list[Bug], seeds: int, resume: bool) -> int:
     levels: dict[Bug, str | None] = {
         bug: earlier[bug.name] for bug in bugs if resume and earlier.get(bug.name)}
     cheap = [bug for bug in bugs if bug.name not in NAMED_TESTS]
-    named = [bug for level in ("sim", "unit", "io", "e2e") for bug in bugs
+    named = [bug for level in ("sim", "years", "unit", "io", "e2e") for bug in bugs
              if bug.name in NAMED_TESTS and NAMED_TESTS[bug.name].level == level]
     for likely, group in ((True, cheap), (False, cheap), (False, named)):
         for bug in group:
             if levels.get(bug) is None:
                 levels[bug] = try_bug(search, bug, likely)
     count = collections.Counter(levels.values())
-    print(f"noticed by the simulator {count['sim']}, by a unit test {count['unit']}, "
+    print(f"noticed by the simulator {count['sim']}, by the years {count['years']}, "
+          f"by a unit test {count['unit']}, "
           f"by an io test {count['io']}, by an end-to-end test {count['e2e']}")
     print(f"{len(bugs) - count['']} passed, {count['']} failed")
     return 1 if count[""] else 0

@@ -109,6 +109,7 @@ nav:
       - docs/dev/testing.md
       - docs/dev/simulator.md
       - docs/dev/model.md
+      - docs/dev/years.md
       - docs/dev/lab.md
       - docs/dev/drills.md
       - docs/dev/machines.md
