@@ -2,6 +2,7 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "backup/pgbackrest/call.h"
@@ -56,14 +57,15 @@ void retry_print_command(const struct conf_backup *backup, char command[BACKUP_C
     backup_print_wal_command(
         backup, NULL, "--pg1-path=\"$PWD\" --no-archive-async" BACKUP_QUIET " " BACKUP_GET, get);
     text_init(&text, command, BACKUP_COMMAND_SIZE);
+    text_add(&text, get);
     if (readlink("/proc/self/exe", self, sizeof self - 1) > 0 && access(self, X_OK) == 0) {
+        text_add(&text, " || ");
         backup_add_wal_word(&text, self);
-        text_add(&text, " --config-file=/dev/null backup " RETRY_VERB " ");
+        text_addf(&text, " --config-file=/dev/null backup " RETRY_VERB " $? %s", get);
     } else {
         (void)printf("Warning: PostgreSQL cannot run this " CTL_NAME
                      ", so the replay will not wait for a repository that fails\n");
     }
-    text_add(&text, get);
 }
 
 int retry_serve(int count, char *const words[])
@@ -77,12 +79,15 @@ int retry_serve(int count, char *const words[])
     struct err err;
     int code;
 
-    if (count < 2 || count > BACKUPS_CALL_WORDS_MAX || !text_equal(words[0], BACKUP_PROGRAM)) {
+    if (count < 3 || count > BACKUPS_CALL_WORDS_MAX || !text_equal(words[1], BACKUP_PROGRAM)) {
         (void)ctl_error("only the server of `" CTL_NAME " restore` runs " RETRY_VERB);
         return EXIT_FATAL;
     }
-    for (int i = 1; i < count; i++) {
-        argv[i] = words[i];
+    if (strtol(words[0], NULL, 10) == BACKUPS_EXIT_NOT_ARCHIVED) {
+        return BACKUPS_EXIT_NOT_ARCHIVED;
+    }
+    for (int i = 2; i < count; i++) {
+        argv[i - 1] = words[i];
     }
     text_init(&output, said[0], sizeof said[0]);
     text_init(&errors, said[1], sizeof said[1]);

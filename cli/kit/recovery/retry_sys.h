@@ -1,9 +1,9 @@
 /*
  * cli/kit/recovery/retry_sys.h - repeats an archive-get while the repository is out of reach.
  *
- * PostgreSQL takes each ordinary failure of its restore_command for the end of the archive. So that
- * command is this program, which runs pgBackRest, and stops the server if the repository stays
- * away.
+ * PostgreSQL takes each ordinary failure of its restore_command for the end of the archive. So a
+ * failure goes to this program, which runs pgBackRest again, and stops the server if the repository
+ * stays away. A segment that arrives at once costs no further process.
  */
 #ifndef PGBATON_CLI_KIT_RECOVERY_RETRY_SYS_H
 #define PGBATON_CLI_KIT_RECOVERY_RETRY_SYS_H
@@ -21,7 +21,8 @@ int retry_run(const struct run *run, struct err *err);
 /* Prints the restore_command. Call it as the user of the server. */
 void retry_print_command(const struct conf_backup *backup, char command[BACKUP_COMMAND_SIZE]);
 
-/* Does the work of that command. `words` follow RETRY_VERB. Returns an exit status. */
+/* Does the work of that command. `words` follow RETRY_VERB: the status of the first try, and its
+ * arguments. Returns an exit status. */
 int retry_serve(int count, char *const words[]);
 
 #endif
