@@ -62,6 +62,7 @@ without_servers() {
     step keys 600 $($1 keys)
     counted unit 1800 $($1 unit)
     counted sim 900 $($1 sim SEED=1 SEEDS=$first_seeds)
+    counted years 900 $($1 years SEED=1 YEARS=10)
     counted linters 900 $($1 lint CHANGED=20)
 }
 
@@ -141,6 +142,7 @@ compute_the_rest() {
     counted unit-asan 1800 $(make_asan unit)
     counted parsers 300 tests/fuzz/run.sh 0 build/check/clang
     step build-asan-rest 600 $(make_asan build-all)
+    counted years-asan 900 $(make_asan years SEED=11 YEARS=3)
     counted all-linters 900 $(make_gcc lint)
     pytest_step linter-tests 900 "$python" -m pytest -q -ra --ignore="$findings" tests/lint
     counted more-seeds 900 $(make_gcc sim SEED=$((first_seeds + 1)) SEEDS=$((1000 - first_seeds)))
