@@ -53,6 +53,10 @@ void backups_cut_windows(struct pg_windows *windows, uint64_t from_wall_ms, uint
 
 static bool grows(const struct walk *walk, const struct backups_plan *plan)
 {
+    /* A line that goes beyond the primary's next WAL has been abandoned. */
+    if (plan->is_cut && plan->reach.end.lsn > walk->damage->growing_lsn) {
+        return false;
+    }
     return plan->until_wall_ms == UINT64_MAX && walk->damage->growing_lsn != 0 &&
            plan->reach.end.lsn >= walk->damage->growing_lsn;
 }
