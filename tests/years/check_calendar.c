@@ -21,7 +21,7 @@ static uint64_t last_regular_full_wall_ms(void)
         const struct backups_item *item = &repository->backups[i - 1].item;
 
         if (item->is_full && !item->is_repair) {
-            wall_ms = item->stop_wall_ms;
+            wall_ms = u64_max(item->start_wall_ms, item->stop_wall_ms); /* The clock may jump. */
             break;
         }
     }
@@ -76,7 +76,7 @@ void check_new_backup(const struct fake_backup *backup)
         }
     }
     /* A repair may have waited for room. */
-    if (!item->is_repair && is_calm_for(3 * DAY) &&
+    if (!item->is_repair && is_calm_for(3 * DAY) && now_ms() > world.truth.unexplained_ms + DAY &&
         last_wall_ms >= last_slot_wall_ms(item->start_wall_ms)) {
         fail("the daemon makes a backup that nothing calls for");
     }

@@ -180,11 +180,29 @@ static void check_expiry_event(void)
     }
 }
 
+/* Only the backup behind a gap says that the gap was expected. Without it the loss counts as new.
+ */
+static void watch_gap_backups(const struct backups *found)
+{
+    static uint32_t last_count;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < found->count; i++) {
+        count += found->items[i].follows_gap;
+    }
+    if (count < last_count) {
+        tally("excuse: the backup that explained a gap has expired");
+        truth->unexplained_ms = now_ms();
+    }
+    last_count = count;
+}
+
 static void end_info(struct task *task)
 {
     struct backups found;
 
     fake_info(&world.repository, &found);
+    watch_gap_backups(&found);
     node.expiry_events = 0;
     report_end(task, FAKE_OK, (struct schedule_result){.output = "", .backups = &found});
     if (schedule_items(&node.schedule) != found.items) {

@@ -60,6 +60,7 @@ struct truth {
         verified_ms;    /* The beginning of the last verification whose result still exists, ... */
     uint64_t stored_ms; /* ... and of the last one that was followed by an annotation. */
     uint64_t jumped_ms; /* This daemon has seen the clock jump ahead. */
+    uint64_t unexplained_ms; /* The backup that followed a gap has expired. */
     uint64_t latest_wall_ms;
     uint64_t free_bytes; /* What `stat` has last told the daemon. */
 };
