@@ -89,6 +89,15 @@ static bool has_ended_at(
     return seen->lsn <= lsn;
 }
 
+/* True for a later timeline of which the archive has no history. A copy would have archived one, so
+ * the cluster has begun it while nothing was archived. */
+static bool is_unrecorded(
+    const struct line_seen *seen, const struct backups_archive *archive, uint32_t timeline)
+{
+    return !seen->is_node && timeline > seen->timeline &&
+           !backups_archive_has_history(archive, timeline);
+}
+
 void line_follow(
     struct line_seen *seen, const struct backups_archive *archive, uint32_t timeline,
     const char *history)
@@ -98,7 +107,7 @@ void line_follow(
     bool follows = namer != 0 && namer == seen->namer;
 
     for (struct backups_left left; backups_next_left(&comments, &left);) {
-        follows |= left.timeline == seen->timeline;
+        follows |= left.timeline == seen->timeline || is_unrecorded(seen, archive, left.timeline);
     }
     for (struct pg_position end; history_next_end(&history, &end);) {
         follows |= end.timeline == seen->timeline && (namer != 0 || !seen->is_node) &&

@@ -37,10 +37,23 @@ static void test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on(void *
     assert_int_equal(line_find_last(&source, UINT32_MAX), 1);
 }
 
+static void test_a_restore_is_followed_although_it_left_a_timeline_without_history(void **state)
+{
+    static const struct backups_archive archive = {.history_count = 1, .histories = {3}};
+    struct line_seen seen = {.timeline = 2};
+
+    (void)state;
+    line_follow(&seen, &archive, 5, "1\t0/4000000\t\n" BACKUPS_RESTORED "3 at 5\n");
+    assert_int_equal(seen.timeline, 2);
+    line_follow(&seen, &archive, 5, "1\t0/4000000\t\n" BACKUPS_RESTORED "4 at 5\n");
+    assert_int_equal(seen.timeline, 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on),
+        cmocka_unit_test(test_a_restore_is_followed_although_it_left_a_timeline_without_history),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
