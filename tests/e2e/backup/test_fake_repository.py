@@ -102,7 +102,8 @@ class Pair:
             f"{each['label']}<{each['prior'] or ''}"
             f"@{each.get('annotation', {}).get('pgbaton-verified', 0)}" for each in backups}, words
         if compare:
-            assert set(re.findall(compare, output)) == set(re.findall(compare, real.stdout)) != set()
+            wanted = set(re.findall(compare, real.stdout))
+            assert wanted and set(re.findall(compare, output)) == wanted
 
     def back_up(self, kind, options="--no-expire-auto --repo1-retention-full=1"):
         self.both(f"--type={kind} {options} backup")
