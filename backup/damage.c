@@ -49,6 +49,13 @@ static void note_gap(const struct search *search, const struct backups_reach *re
     backups_note_add(&search->damage->note, name);
 }
 
+/* While the last sound backup outlives the retention, the ones behind it expire. They take with
+ * them what explained a gap there, so that gap must not come back as new damage. */
+static bool is_beyond_retention(const struct search *search, const struct backups_item *next)
+{
+    return search->primary->edge != NULL && next->is_full && next <= search->primary->edge;
+}
+
 /* `next` is the first backup behind the gap. */
 static void judge_gap(
     struct search *search, const struct stretch *stretch, const struct backups_item *next)
@@ -60,7 +67,8 @@ static void judge_gap(
     search->may_have_expired &= backups_gap_is_expiry(search->source->backups, &stretch->reach);
     if (is_on_its_way(search, stretch->reach.end)) {
         search->damage->awaits_wal = true;
-    } else if (!search->may_have_expired && !may_be_expected) {
+    } else if (
+        !search->may_have_expired && !may_be_expected && !is_beyond_retention(search, next)) {
         note_gap(search, &stretch->reach);
     }
 }

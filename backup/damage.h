@@ -12,7 +12,8 @@
 /* What the primary knows of `present` in struct backups_source. */
 struct backups_primary {
     const char *history;
-    struct pg_position unarchived; /* WAL from here on may still come. Timeline 0: none will. */
+    struct pg_position unarchived;   /* WAL from here on may still come. Timeline 0: none will. */
+    const struct backups_item *edge; /* As in struct backups_expiry. */
 };
 
 struct backups_damage {

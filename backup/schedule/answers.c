@@ -157,7 +157,11 @@ bool schedule_conclude(const struct schedule_turn *turn)
     struct schedule *schedule = turn->schedule;
     struct schedule_survey *survey = &schedule->survey;
     const struct backups *found = &schedule->look.found;
-    const struct backups_primary primary = {turn->facts->answer->history, survey->unarchived};
+    const struct backups_primary primary = {
+        .history = turn->facts->answer->history,
+        .unarchived = survey->unarchived,
+        .edge = survey->program.expires ? schedule_plan_expiry(schedule, turn->facts).edge : NULL,
+    };
     const struct backups_source source = {
         .backups = found,
         .archive = &schedule->archive,

@@ -177,6 +177,9 @@ static void test_a_hole_ends_a_window_at_its_last_commit(void **state)
     back_up(1, 8);
     assert_string_equal(windows(), "[21 45][81 99]+ 000000010000000000000005");
     assert_false(world.damage.has_ended);
+    world.primary.edge = &world.items[1];
+    assert_string_equal(windows(), "[21 45][81 99]+");
+    world.primary.edge = NULL;
     world.items[1].follows_gap = true;
     assert_string_equal(windows(), "[21 45][81 99]+");
 }
