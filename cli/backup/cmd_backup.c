@@ -67,6 +67,7 @@ static bool is_full_broken(const struct repository *repository)
 static int back_up(struct backup_job *job, bool is_full)
 {
     const struct conf_backup *backup = &job->repository.backup;
+    const bool archives = backup_is_told(job, COLUMN_ARCHIVES);
     const uint64_t begun_wall_ms = clock_wall_ms();
     const struct backups_program program = repository_read_program(&job->repository);
     struct backups_order order = {
@@ -89,6 +90,11 @@ static int back_up(struct backup_job *job, bool is_full)
     }
     backups_call_backup(&call, backup, &order);
     if (!backup_run_watched(job, &call, program.lacks_archive_timeout)) {
+        if (!archives) {
+            return ctl_error(
+                "pgBackRest has made no backup, because archive_mode is off; run `" CTL_NAME
+                " restart --pending` first");
+        }
         return ctl_error("pgBackRest has made no backup. If the primary was stopped or changed "
                          "meanwhile, run this command again on the present one");
     }

@@ -107,6 +107,7 @@ def test_backups_are_turned_on_without_a_restart(lab, repository):
                  "a restart that is pending")
     assert wait_for_finding(lab, "backup_needs_archive_mode", *lab.nodes) == "warning"
     assert wait_for_finding(lab, "no_backup_yet") == "note"
+    assert "restart --pending" in refusal(lab, "now", on=lab.wait_for_primary())
     assert [node.postmaster() for node in lab.nodes.values()] == servers
 
 
