@@ -181,9 +181,9 @@ static int conclude(struct ctl *ctl, const struct backups_note *note)
         (void)printf("These backups and segments are damaged:%s\n", note->words);
     }
     while (backup == NULL || !has_taken(backup, note->wall_ms)) {
-        await_tell(&await, "Waiting for the daemon to look for holes in the archive");
+        await_tell(&await, "Waiting for the daemon to look for gaps in the archive");
         if (!await_more(&await)) {
-            return ctl_error("the daemon has not looked for holes in the archive; `" CTL_NAME
+            return ctl_error("the daemon has not looked for gaps in the archive; `" CTL_NAME
                              " list` says why");
         }
         if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {

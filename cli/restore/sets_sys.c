@@ -53,7 +53,7 @@ static enum status check_dir(const char *dir, struct err *err)
                ? STATUS_OK
                : ERR(err, INVALID,
                      "a restore needs a directory beside \"%s\": let PostgreSQL's user write to "
-                     "\"%s\"",
+                     "\"%s\" if that holds nothing else, or use --into",
                      dir, parent);
 }
 

@@ -190,8 +190,10 @@ static enum status check_vip(
     for (uint32_t i = 0; i < plan->node_count; i++) {
         if (text_equal(plan->nodes[i].address, address)) {
             return ERR(
-                err, INVALID, "%s %s: %s has this address; give one that no machine has", option,
-                value, plan->nodes[i].name);
+                err, INVALID,
+                "%s %s: %s has this address; stop it if it is a node of an earlier cluster, or "
+                "give one that no machine has",
+                option, value, plan->nodes[i].name);
         }
     }
     if (choice->earlier == NULL && place_is_elsewhere(address)) {
