@@ -94,6 +94,18 @@ static void judge_end(const struct search *search, const struct stretch *stretch
     }
 }
 
+/* Expiry takes the oldest WAL first. So if WAL is left between two backups, no later gap is its
+ * work. */
+static bool are_neighbours(
+    const struct backups_archive *archive, const struct backups_item *one,
+    const struct backups_item *next)
+{
+    const uint32_t bytes = archive->segment_bytes;
+
+    return backups_segment_lsn(next->start_segment, bytes) <=
+           backups_segment_lsn(one->stop_segment, bytes) + bytes;
+}
+
 static void search_line(struct search *search, struct backups_item *items)
 {
     const struct backups_archive *archive = search->source->archive;
@@ -109,8 +121,10 @@ static void search_line(struct search *search, struct backups_item *items)
             !backups_lead_to(item, timeline, search->history)) {
             continue;
         }
-        if (backups_segment_lsn(item->stop_segment, archive->segment_bytes) <
-            stretch.reach.end.lsn) {
+        if (stretch.last != NULL &&
+            backups_segment_lsn(item->stop_segment, archive->segment_bytes) <
+                stretch.reach.end.lsn) {
+            search->may_have_expired &= are_neighbours(archive, stretch.last, item);
             stretch.last = item;
             continue;
         }

@@ -140,8 +140,17 @@ static uint32_t next_timeline(const struct backups_source *source, uint32_t time
     return next == UINT64_MAX ? 0 : (uint32_t)next;
 }
 
-/* The newest backup of this timeline, or NULL. One that names its cluster comes first, because
- * those of a user's timer do not. */
+/* A backup that names its cluster comes first, because those of a user's timer do not. The last one
+ * need not have the latest time, because the clock may have gone back. */
+static bool tells_more(const struct backups_item *item, const struct backups_item *other)
+{
+    if ((item->cluster != 0) != (other->cluster != 0)) {
+        return item->cluster != 0;
+    }
+    return item->stop_wall_ms >= other->stop_wall_ms;
+}
+
+/* NULL: this timeline has no backup. */
 static const struct backups_item *find_backup_on(const struct backups *backups, uint32_t timeline)
 {
     const struct backups_item *found = NULL;
@@ -150,7 +159,7 @@ static const struct backups_item *find_backup_on(const struct backups *backups, 
         const struct backups_item *item = &backups->items[i];
 
         if (item->is_current && item->timeline == timeline &&
-            (found == NULL || found->cluster == 0 || item->cluster != 0)) {
+            (found == NULL || tells_more(item, found))) {
             found = item;
         }
     }
@@ -178,12 +187,18 @@ static bool goes_on_with(
     const uint64_t lsn = backups_segment_lsn(item->start_segment, archive->segment_bytes);
     const bool has_history = backups_archive_has_history(archive, item->timeline);
 
-    backups_source_list(source, seen->timeline, lsn, UINT64_MAX);
-    if (maker != 0 && item->cluster != 0) {
-        return item->cluster == maker && !(seen->is_node && has_history) &&
-               !has_grown_since(archive, seen->timeline, backups_first_wall_ms(item));
+    if (item->timeline > line_highest(source->backups, 0)) {
+        return false; /* Its WAL is gone, as after somebody has moved that of a copy away. */
     }
-    return !has_history && !seen->is_node && has_ended_at(seen, archive, lsn);
+    backups_source_list(source, seen->timeline, lsn, UINT64_MAX);
+    if (maker != 0 && item->cluster != 0 && item->cluster != maker) {
+        return false;
+    }
+    if (!has_history && !seen->is_node && has_ended_at(seen, archive, lsn)) {
+        return true;
+    }
+    return maker != 0 && item->cluster == maker && !(seen->is_node && has_history) &&
+           !has_grown_since(archive, seen->timeline, backups_first_wall_ms(item));
 }
 
 static void follow_history(

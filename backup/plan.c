@@ -238,6 +238,8 @@ static void find_reach(struct planner *planner)
     }
     if (plan->end_lsn != 0 && reach->end.lsn >= plan->end_lsn && !plan->is_cut) {
         plan->closing_lsn = (plan->end_lsn - 1) / segment_bytes * segment_bytes;
+    } else if (plan->abandoned != 0 && reach->end.lsn <= last_lsn) {
+        reach->has_gap = true; /* The rest of that line will never come. */
     }
 }
 

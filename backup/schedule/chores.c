@@ -120,7 +120,7 @@ enum schedule_task schedule_find_chore(
     }
     wants_verify = facts->conf->verify && program->annotates &&
                    !schedule->chores.has_tried_verify &&
-                   full->stop_wall_ms > found->verified.wall_ms;
+                   (full->stop_wall_ms > found->verified.wall_ms || schedule->chores.owes_verify);
     if (program->expires && is_expiry_due(schedule, facts, wants_verify) &&
         schedule_may_expire(schedule, facts)) {
         return SCHEDULE_EXPIRE;
@@ -142,7 +142,6 @@ static void begin_expiry(const struct schedule_turn *turn)
             expiry.kept->label, expiry.wal_fulls == 0 ? "with" : "without");
     }
     chores->expires_more = expiry.first != NULL;
-    chores->expired_ms = turn->facts->now_ms;
     chores->cause = expiry.yields ? SCHEDULE_FOR_ROOM : SCHEDULE_BY_RETENTION;
     backups_call_expire(&turn->update->call, turn->facts->conf, &expiry);
 }
@@ -200,6 +199,7 @@ void schedule_end_chore(
     }
     if (task == SCHEDULE_EXPIRE) {
         chores->wants_expiry = chores->expires_more && !has_failed;
+        chores->expired_ms = turn->facts->now_ms;
         chores->tried_room = find_room(turn->schedule);
     }
     if (has_failed) {
@@ -227,6 +227,7 @@ void schedule_end_verify(const struct schedule_turn *turn, const struct schedule
         return;
     }
     schedule->look.verified = *note;
+    schedule->chores.owes_verify &= !schedule->chores.has_tried_verify;
     schedule_say(
         turn, SCHEDULE_LOG_INFO, "pgBackRest's verify has found %s%s",
         note->words[0] == '\0' ? "no damage" : "damage in", note->words);

@@ -166,6 +166,8 @@ static void take_backups(const struct schedule_turn *turn, const struct backups 
     schedule_note_expiry(turn, found);
     if (has_new_full(&look->found, found)) {
         schedule->chores.has_tried_verify = false; /* A user or a timer may have made it. */
+        schedule->chores.owes_verify =
+            backups_first_wall_ms(backups_newest_full(found)) <= verified.wall_ms;
     }
     look->found = *found;
     look->found.segment_bytes = turn->facts->segment_bytes;

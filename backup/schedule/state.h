@@ -113,13 +113,14 @@ struct schedule_chores {
     bool verifies;
     bool is_verify_stale;
     bool has_tried_verify; /* Since the last backup. */
+    bool owes_verify;      /* A new full backup only seems verified, because the clock went back. */
     bool has_verified;     /* A verification has ended since the expiry became due. */
 
     bool wants_expiry;
     bool expires_more; /* Another expiry follows the one that runs. */
     enum backups_room
         tried_room;      /* One has run with so little, and no backup came or went since. */
-    uint64_t expired_ms; /* When the last one began. */
+    uint64_t expired_ms; /* When the last one ended. */
     enum schedule_cause {
         SCHEDULE_BY_OTHERS,
         SCHEDULE_BY_RETENTION,

@@ -227,6 +227,9 @@ static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
     assert_string_equal(windows(), "[21 209]+");
     world.primary.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000\n";
     assert_string_equal(windows(), "[21 65][91 105][120 209]+ 000000010000000000000007");
+    assert_int_equal(
+        backups_plan(&world.source, &(struct backups_target){.wall_us = 110000000}).verdict,
+        BACKUPS_GAP);
     /* That timeline has ended with segment 10, and then with segment 11, which is missing. */
     world.primary.history = FORK_IN_5 BACKUPS_RESTORED "1 at 120000 before 184549376\n";
     assert_string_equal(windows(), "[21 65][91 209]+ 000000010000000000000007");
@@ -246,6 +249,17 @@ static void test_expired_wal_is_no_damage_but_that_of_a_backup_is(void **state)
     assert_string_equal(windows(), "[41 41][81 89]+");
     back_up(1, 9);
     assert_string_equal(windows(), "[41 41][81 89]+ 2026-009F");
+}
+
+static void test_a_loss_between_two_backups_is_no_expiry_if_older_wal_is_there(void **state)
+{
+    (void)state;
+    back_up(1, 2);
+    back_up(1, 5);
+    back_up(1, 7);
+    archive(1, 2, 5);
+    archive(1, 7, 8);
+    assert_string_equal(windows(), "[21 55][71 89]+ 000000010000000000000006");
 }
 
 static void test_of_many_windows_the_oldest_and_the_newest_are_shown(void **state)
@@ -544,6 +558,8 @@ int main(void)
         cmocka_unit_test_setup(test_wal_that_is_on_its_way_is_no_gap, begin),
         cmocka_unit_test_setup(test_each_time_is_judged_on_the_line_that_served_then, begin),
         cmocka_unit_test_setup(test_expired_wal_is_no_damage_but_that_of_a_backup_is, begin),
+        cmocka_unit_test_setup(
+            test_a_loss_between_two_backups_is_no_expiry_if_older_wal_is_there, begin),
         cmocka_unit_test_setup(test_of_many_windows_the_oldest_and_the_newest_are_shown, begin),
         cmocka_unit_test_setup(test_a_timeline_or_a_backup_of_another_cluster_is_found, begin),
         cmocka_unit_test_setup(test_what_verify_refuses_is_not_promised, begin),

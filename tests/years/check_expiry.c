@@ -206,6 +206,9 @@ void check_bounds(void)
     if (world.cron != NULL && conf->keep_days == 0) {
         late_ms += full_step_ms();
     }
+    if (truth->jumped_ms != 0) {
+        late_ms += DAY; /* For this long no backup expires by its age. */
+    }
     if (!is_calm_for(late_ms) ||
         now_wall_ms() < world.cluster.restored_wall_ms + 7 * DAY + late_ms) {
         return;
