@@ -28,7 +28,8 @@ static void test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on(void *
          .cluster = 0,
          .start_segment = "000000020000000000000005"},
     };
-    const struct backups backups = {.count = ARRAY_SIZE(items), .items = items};
+    const struct backups backups = {
+        .count = ARRAY_SIZE(items), .items = items, .archive_max = "000000020000000000000009"};
     const struct backups_source source = {.backups = &backups, .archive = &archive};
 
     (void)state;
