@@ -20,6 +20,8 @@ def test_each_command_that_the_manual_names_exists_with_its_options():
     assert named
     for page, command, rest in named:
         assert command in helps, page
+        if command == "pgbackrest":
+            continue  # Its options are those of that program.
         for option in re.findall(r" (--?[a-z][a-z-]*)", rest):
             assert re.search(rf" {option}\b", helps[command]), (page, command, option)
         if " CLUSTER " in helps[command].splitlines()[0]:

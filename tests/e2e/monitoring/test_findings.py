@@ -94,7 +94,7 @@ def test_an_older_node_and_a_newer_one_read_each_other(lab: Lab) -> None:
 def test_each_row_has_a_collector() -> None:
     tables = "".join(path.read_text() for path in ROOT.glob("findings/table*.h"))
     sources = "".join(path.read_text()
-                      for folder in ("cli", "daemon", "findings", "ha", "pgctl")
+                      for folder in ("backup", "cli", "daemon", "findings", "ha", "pgctl")
                       for path in (ROOT / folder).rglob("*.c"))
     codes = set(re.findall(r"^(?:ROW|SHARED)\((\w+),", tables, re.MULTILINE))
     assert codes and not codes - set(re.findall(r"\bFINDING_(\w+)", sources))
