@@ -142,12 +142,19 @@ static enum status create_stanza(
 
 static enum status write_stanza(const void *mark, struct err *err)
 {
-    char scratch[] = "/tmp/" PRODUCT_NAME ".XXXXXX";
+    const char *parent = getenv("TMPDIR");
+    char scratch[DIRS_PATH_SIZE];
     enum status status;
     struct err why;
 
+    if (parent == NULL || parent[0] == '\0') {
+        parent = "/tmp";
+    }
+    if (!text_copy(scratch, sizeof scratch, DIRS_PATH("%s/" PRODUCT_NAME ".XXXXXX", parent))) {
+        return ERR(err, INVALID, "TMPDIR is too long; give it a shorter path");
+    }
     if (mkdtemp(scratch) == NULL) {
-        return ERR(err, IO, "could not make a directory in /tmp: %s", strerror(errno));
+        return ERR(err, IO, "could not make a directory in \"%s\": %s", parent, strerror(errno));
     }
     status = create_stanza(mark, scratch, err);
     if (file_remove_tree(scratch, &why) != STATUS_OK && status == STATUS_OK) {
