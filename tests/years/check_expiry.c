@@ -206,7 +206,7 @@ void check_bounds(void)
     if (world.cron != NULL && conf->keep_days == 0) {
         late_ms += full_step_ms();
     }
-    if (truth->jumped_ms != 0) {
+    if (truth->jumped_ms != 0 && now_ms() < truth->jumped_ms + DAY + late_ms) {
         late_ms += DAY; /* For this long no backup expires by its age. */
     }
     if (!is_calm_for(late_ms) ||

@@ -1,6 +1,7 @@
 """The manual against the programs, without servers: references, commands and samples."""
 
 import re
+import subprocess
 
 import pytest
 
@@ -15,13 +16,12 @@ def test_the_reference_is_up_to_date(file):
 
 def test_each_command_that_the_manual_names_exists_with_its_options():
     helps = {name: generate.output("pgbatonctl", name, "--help") for name in generate.commands()}
+    helps["pgbackrest"] += subprocess.check_output(["pgbackrest", "help", "backup"], text=True)
     named = [(page.name, command, rest) for page in manual.PAGES for command, rest in re.findall(
         r"(?:`|^|sudo )pgbatonctl (?:-d \S+ )?([a-z][a-z-]*)([^`\n]*)", page.read_text(), re.M)]
     assert named
     for page, command, rest in named:
         assert command in helps, page
-        if command == "pgbackrest":
-            continue  # Its options are those of that program.
         for option in re.findall(r" (--?[a-z][a-z-]*)", rest):
             assert re.search(rf" {option}\b", helps[command]), (page, command, option)
         if " CLUSTER " in helps[command].splitlines()[0]:
