@@ -80,7 +80,8 @@ static void tell_address(const struct server *server, const struct plan *plan)
         (void)printf("- The server keeps its certificate. On another node, a client that verifies "
                      "meets the\n  certificate that this other machine has at the same path.\n");
     } else if (plan->tls != NULL) {
-        (void)printf("- A client that verifies needs the output of `tls authority`.\n");
+        (void)printf("- The server gets a new certificate.\n"
+                     "  A client that verifies needs the output of `tls authority`.\n");
     }
 }
 
@@ -157,8 +158,8 @@ static void tell_tools(const struct server *server, const struct node *tools)
 {
     (void)printf("- Use `" CTL_NAME " reload` and `" CTL_NAME
                  " restart` in place of the server's service and of pg_ctl.\n"
-                 "- The server loses its environment variables. postgresql.environment sets "
-                 "them.\n");
+                 "- The server loses its environment variables. If it needs any, set\n"
+                 "  them in postgresql.environment.\n");
     if (!member_flag(tools, "collects_log")) {
         (void)printf("- What the server wrote to its log file goes to `journalctl -u " PRODUCT_NAME
                      "`.\n");
