@@ -24,6 +24,9 @@
 /* Backups have left the repository. */
 #define ACT_EXPIRY "expiry"
 
+/* WAL was given up or removed, because its disk had no room. */
+#define ACT_WAL "wal"
+
 /* `epoch` is that of act_log_crash(), and else 0. */
 typedef void act_sink(void *owner, const char *kind, uint64_t epoch, const char *message);
 

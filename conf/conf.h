@@ -364,6 +364,7 @@ struct conf_backup {
     bool require_mark;
     bool verify;
     bool fast;
+    bool allow_gap;
     const char *upgraded_from; /* A system identifier. */
 };
 

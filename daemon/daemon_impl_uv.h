@@ -142,6 +142,8 @@ void daemon_reload(struct daemon *daemon);
 void daemon_report_problems(const struct problems *problems, bool is_fatal);
 void daemon_await_calm(struct daemon *daemon); /* Begins to wait for a time without actions. */
 void daemon_stop(struct daemon *daemon, int exit_status);
+/* From now on SIGTERM and SIGINT end the process at once. */
+void daemon_close_stop_signals(struct daemon *daemon);
 void daemon_closed_part(struct daemon *daemon);
 
 /* --- reload_uv.c --- */

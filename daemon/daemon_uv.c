@@ -162,11 +162,26 @@ static void start_alive(struct daemon *daemon)
 
 /* Signals. */
 
+void daemon_close_stop_signals(struct daemon *daemon)
+{
+    if (!uv_is_closing((uv_handle_t *)&daemon->on_term)) {
+        uv_close((uv_handle_t *)&daemon->on_term, NULL);
+        uv_close((uv_handle_t *)&daemon->on_int, NULL);
+    }
+}
+
 static void on_stop_signal(uv_signal_t *handle, int number)
 {
     struct daemon *daemon = handle->data;
 
     log_info("signal %d: stopping", number);
+    if (daemon->local != NULL) {
+        local_note_stop_signal(daemon->local);
+    }
+    if (daemon->closing) {
+        daemon_close_stop_signals(daemon);
+        return;
+    }
     notify_state("STOPPING=1");
     daemon->was_told_to_stop = true;
     if (daemon->mover != NULL) {
@@ -361,8 +376,10 @@ void daemon_stop(struct daemon *daemon, int exit_status)
     uv_close((uv_handle_t *)&daemon->calm, NULL);
     uv_close((uv_handle_t *)&daemon->alive, NULL);
     uv_close((uv_handle_t *)&daemon->keep_hosts, NULL);
-    uv_close((uv_handle_t *)&daemon->on_term, NULL);
-    uv_close((uv_handle_t *)&daemon->on_int, NULL);
+    /* Otherwise a second signal has to end the wait for the archive. */
+    if (daemon->local == NULL || !daemon->was_told_to_stop) {
+        daemon_close_stop_signals(daemon);
+    }
     uv_close((uv_handle_t *)&daemon->on_hup, NULL);
     uv_close((uv_handle_t *)&daemon->on_usr2, NULL);
     uv_close((uv_handle_t *)&daemon->on_child, NULL);

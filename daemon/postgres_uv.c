@@ -42,6 +42,7 @@ void postgres_received(struct daemon *daemon, uint64_t from, const uint8_t *byte
 
 static void on_local_closed(void *owner)
 {
+    daemon_close_stop_signals(owner);
     daemon_closed_part(owner);
 }
 

@@ -365,7 +365,7 @@ ROW(ARCHIVE_PROGRAM_MISSING, ARCHIVE, WARNING, 0,
     "WAL is not archived and fills the disk: archive_command needs the program \"{*program}\", "
     "which is not here", "")
 ROW(ARCHIVE_FAILS, ARCHIVE, WARNING, 0,
-    "WAL is not archived and fills the disk: archive_command fails, and PostgreSQL's log says why",
+    "WAL is not archived and fills the disk: archive_command {fails_or_hangs}",
     "")
 ROW(ARCHIVE_MODE_LEFT, ARCHIVE, WARNING, 0,
     "backups are off, but PostgreSQL keeps WAL for their archive until room is short",
@@ -376,6 +376,14 @@ ROW(OLD_WAL_WAITS, ARCHIVE, WARNING, 0,
 ROW(OLD_WAL_UNARCHIVED, ARCHIVE, WARNING, 0,
     "WAL from when it was the primary was not archived",
     "make a new backup, because older ones cannot be recovered past this gap")
+ROW(OLD_WAL_REFUSED, ARCHIVE, WARNING, 0,
+    "it has WAL from when it was the primary, and the archive does not take that",
+    "repair the archive soon, because a replica removes old WAL; the daemon's log has the error")
+ROW(WAL_GIVEN_UP, ARCHIVE, WARNING, 0,
+    "WAL up to {*file} was given up unarchived to keep the disk from running full, so no restore "
+    "reaches the present",
+    "repair the archive, and a new backup follows by itself; a standby cluster that reads only the "
+    "archive must be built anew")
 ROW(ARCHIVE_GAP, ARCHIVE, WARNING, 0,
     "the archive may lack WAL of an earlier primary up to {*file}",
     "make a new backup, because older ones cannot be recovered past a gap")
@@ -388,6 +396,22 @@ ROW(ARCHIVE_LACKS_WAL, ARCHIVE, WARNING, 0,
 ROW(RESTORE_HANGS, ARCHIVE, WARNING, 0,
     "its restore_command hangs, so it gets no WAL",
     "repair the way to the archive, or remove the command and restart this node")
+
+TOPIC(OVERFLOW, "WAL that waits for the archive")
+ROW(ARCHIVE_FILLS_DISK, OVERFLOW, WARNING, 0,
+    "WAL that waits for the archive will soon fill the disk, and then PostgreSQL stops",
+    "repair the archive, or accept a gap in it with " CTL("edit-config -s auto_backup.allow_gap=true")
+    ", which acts unless the cluster is paused")
+ROW(SLOT_KEEPS_WAITING_WAL, OVERFLOW, WARNING, 0,
+    "WAL will soon fill the disk, and a gap in the archive would free nothing, because the slot "
+    "\"{*slot}\" keeps that WAL too",
+    "start its reader, drop the slot, or set max_slot_wal_keep_size")
+
+TOPIC(FULL_WAL, "A disk that is full of WAL")
+ROW(DISK_FULL_OF_WAL, FULL_WAL, WARNING, CAUSE,
+    "old WAL fills its disk",
+    "repair the archive if you can, and then run " CTL("edit-config -s auto_backup.allow_gap=true")
+    "; unless the cluster is paused, the daemon then removes the oldest WAL, archived or not")
 
 TOPIC(BACKUP, "Backups")
 ROW(BACKUP_PROGRAM_MISSING, BACKUP, WARNING, 0,

@@ -165,6 +165,10 @@ ROW(REPLAY_LONG, CHECK_CLUSTER, WARNING, 0, "{how_long_a_promotion_would_replay}
 ROW(RAFT_DISK_SLOW, CHECK_CLUSTER, WARNING, 0,
     "a write to the disk of raft.data_dir takes {ms} ms",
     "give raft.data_dir a quicker disk, or one with less load")
+ROW(ARCHIVE_CAN_STOP_DATABASE, CHECK_CLUSTER, NOTE, 0,
+    "if the archive fails for long, WAL fills the disks and the database stops",
+    "to have a gap in the archive instead, run " CTL("edit-config -s auto_backup.allow_gap=true")
+    " once all nodes have 0.6.0 or later")
 ROW(CLOCKS_DIFFER, CHECK_CLUSTER, WARNING, 0,
     "that of {node} is {seconds} s ahead of that of {other_node}",
     "let a time service keep them: `apt install chrony`")

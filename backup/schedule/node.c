@@ -71,6 +71,12 @@ void schedule_take_answer(const struct schedule_turn *turn)
     struct schedule_node *node = &schedule->node;
     const bool is_first = node->answered_timeline != turn->facts->timeline;
 
+    /* The archive is back, and no restore reaches the present before the next backup. */
+    if (node->archiver_fails && !answer->archiver_fails && turn->facts->gap[0] != '\0') {
+        schedule->look.is_current = false;
+        schedule->missing.tries = 0;
+    }
+    node->archiver_fails = answer->archiver_fails;
     /* A survey has waited for this answer, or somebody may have made a backup by hand. */
     if ((is_first && node->primary_ms != 0) || answer->last_backup != node->last_backup) {
         schedule->look.is_current = false;

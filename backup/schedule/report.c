@@ -231,6 +231,11 @@ static struct pg_backups find_shown(
         .is_running = schedule->running.task == SCHEDULE_BACKUP || backups->is_locked,
     };
 
+    /* A gap that the daemon knows of is no damage. */
+    if (facts->gap[0] != '\0' && backups->damage.words[0] == '\0' &&
+        backups->verified.words[0] == '\0') {
+        shown.is_damaged = false;
+    }
     if (schedule->node.primary_ms != 0) {
         shown.verified_wall_ms = schedule->survey.verified_wall_ms;
     }

@@ -26,6 +26,7 @@ struct schedule_node {
     uint64_t primary_ms;        /* Since when it is the primary; 0: it is not. */
     uint32_t answered_timeline; /* 0: there is no answer. */
     uint32_t last_backup;
+    bool archiver_fails;
     char tablespaces[2048];
     uint64_t covered_wall_ms; /* When the newest backup last had all of them. */
     uint64_t off_wall_ms;     /* When archive_mode was last off. Older backups lead nowhere. */

@@ -58,4 +58,7 @@ void check_suspension(
     struct check *check, const struct node *config, const struct check_member members[],
     uint32_t count);
 
+/* Names auto_backup.allow_gap if the cluster makes backups, and nobody has set that key. */
+void check_archive(struct check *check, const struct node *config);
+
 #endif

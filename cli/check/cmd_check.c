@@ -199,6 +199,7 @@ static void look_at_cluster(struct look *look, const char *name, uint32_t node_c
         if (ctl_get(look->ctl, "/config", &look->config, NULL, &err) == STATUS_OK) {
             check_synchronous(&look->check, view, look->config, look->members, look->member_count);
             check_suspension(&look->check, look->config, look->members, look->member_count);
+            check_archive(&look->check, look->config);
             tell_stored_mistakes(look, look->config);
         }
         look_at_proxy(look, view);

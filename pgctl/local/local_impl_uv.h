@@ -106,7 +106,7 @@ struct local_awaits {
     X(backup) X(clients) X(doubts) X(file_copy) X(resent_wal) X(segment_end) \
     X(conf_files) X(drain) X(dynamic_copy) X(edits) X(failed_start) X(follow) X(guard_link) \
     X(held) X(high_water) X(keep_out) X(last_primary) X(libraries) X(logical) X(look) X(lost) \
-    X(make_room) X(measure) \
+    X(make_room) X(measure) X(overflow) X(full_wal) X(leftover) X(last_wal) \
     X(missing) X(monitors) X(mute) X(own_sessions) X(priority) X(probe) X(promotion) X(receiver) \
     X(progress) \
     X(records) X(recovery) X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) \

@@ -33,6 +33,7 @@
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/monitor/backup_uv.h"
 #include "pgctl/local/monitor/edits_uv.h"
+#include "pgctl/local/monitor/leftover_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/monitors_uv.h"
 #include "pgctl/local/scan/look_uv.h"
@@ -422,6 +423,7 @@ void local_close(struct local *local)
     step_cancel(local);
     callbacks_close(local);
     backlog_close(local);
+    leftover_close(local);
     archiver_close(local);
     if (local->measure->run != NULL) {
         run_kill(local->measure->run);

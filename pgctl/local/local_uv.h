@@ -133,6 +133,10 @@ void local_mark_forked(struct local *local);
  * refuses while a process of PostgreSQL is left. */
 void local_dismiss_guard(struct local *local);
 
+/* The first signal begins the time in which local_close() may archive the last WAL, and a second
+ * one ends it. This may be called until events->closed. */
+void local_note_stop_signal(struct local *local);
+
 /* Leaves the guard and PostgreSQL as they are. At the end comes events->closed. */
 void local_close(struct local *local);
 

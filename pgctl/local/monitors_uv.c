@@ -28,6 +28,7 @@
 #include "pgctl/local/monitor/locales_uv.h"
 #include "pgctl/local/monitor/missing_uv.h"
 #include "pgctl/local/monitor/old_copy_uv.h"
+#include "pgctl/local/monitor/overflow_uv.h"
 #include "pgctl/local/monitor/pause_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/monitor/progress_uv.h"
@@ -85,6 +86,7 @@ static const struct monitor table[] = {
     {.run = missing_watch, .forget = missing_forget},
     {.run = edits_watch, .forget = edits_forget},
     {.run = backlog_watch},
+    {.run = overflow_watch, .forget = overflow_forget},
     {.run = archive_watch, .forget = archive_forget},
     {.run = backup_watch, .forget = backup_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = libraries_watch, .forget = libraries_forget, .waits = IN_HASTE | BUSY},

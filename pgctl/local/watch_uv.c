@@ -33,6 +33,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
 #include "pgctl/local/monitor/crash_uv.h"
+#include "pgctl/local/monitor/full_wal_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
@@ -553,6 +554,7 @@ void watch_on_tick(uv_timer_t *timer)
     judge_watchdog(local);
     watch_mark_left_behind(local);
     room_watch(local);
+    full_wal_tick(local);
     make_room_tick(local);
     if (local->status.server_pid != 0) {
         if (!local->facts.freeze.is_frozen) { /* It would answer nothing; see freeze_uv.h. */

@@ -54,7 +54,7 @@ static void test_the_worst_comes_first_and_nothing_twice(void **state)
     (void)state;
     findings_add(&list, FINDING_ACCEPTED_CODE_UNKNOWN, "x");
     findings_add(&list, FINDING_FSYNC_OFF);
-    findings_add(&list, FINDING_ARCHIVE_FAILS);
+    findings_add(&list, FINDING_ARCHIVE_FAILS, "fails");
     findings_add(&list, FINDING_FSYNC_OFF);
     findings_add(&list, FINDING_READ_ONLY_BY_ALTER_SYSTEM);
     findings_add(&list, FINDING_NO_PRIMARY, "why");
@@ -70,7 +70,7 @@ static void test_a_topic_is_replaced_as_a_whole(void **state)
 
     (void)state;
     findings_add(&list, FINDING_FSYNC_OFF);
-    findings_add(&list, FINDING_ARCHIVE_FAILS);
+    findings_add(&list, FINDING_ARCHIVE_FAILS, "fails");
     findings_add(&found, FINDING_RESTORE_HANGS);
     assert_true(findings_replace(&list, TOPIC_ARCHIVE, &found));
     assert_false(findings_replace(&list, TOPIC_ARCHIVE, &found));

@@ -252,7 +252,7 @@ static void test_one_problem_does_not_erase_another(void **state)
 {
     (void)state;
     lab_node(lab, 1)->pg.facts.fsync_off = true;
-    findings_add(reported(1), FINDING_ARCHIVE_FAILS);
+    findings_add(reported(1), FINDING_ARCHIVE_FAILS, "fails");
     expect(1, "archive_fails fsync_off", VERDICT_WARNING);
     assert_true(says(1, "archive_command fails") && says(1, "; and fsync is off"));
 }
@@ -332,7 +332,7 @@ static void test_a_detail_stays_on_its_node(void **state)
     struct finding one;
 
     (void)state;
-    finding_make(&one, FINDING_ARCHIVE_FAILS);
+    finding_make(&one, FINDING_ARCHIVE_FAILS, "fails");
     text_copy_cut(one.detail, sizeof one.detail, "secret");
     findings_put(reported(2), &one);
     findings_put(reported(3), &one);

@@ -132,10 +132,41 @@ static void hand_to_archiver(uint64_t lsn)
     }
 }
 
+static void watch_disk(void)
+{
+    uint32_t count = 0;
+    uint64_t second_lsn = 0;
+
+    for (uint32_t i = backlog_first; i < backlog_end; i++) {
+        if (backlog[i].begin.lsn != 0 && ++count == 2) {
+            second_lsn = backlog[i].begin.lsn;
+        }
+    }
+    wal_disk_watch(count, second_lsn);
+}
+
 void cluster_switch_segment(void)
 {
     hand_to_archiver(segment_lsn());
     server->at.lsn = segment_lsn() + SEGMENT_BYTES + RECORD_BYTES;
+    watch_disk();
+}
+
+void cluster_give_up(uint64_t end_lsn)
+{
+    uint32_t kept_end = backlog_first;
+    uint32_t count = 0;
+
+    for (uint32_t i = backlog_first; i < backlog_end; i++) {
+        const struct pg_position begin = backlog[i].begin;
+
+        if (begin.lsn != 0 && ++count > 1 && begin.lsn < end_lsn) {
+            fake_name_segment(&world.repository, begin, cluster->gap);
+        } else {
+            backlog[kept_end++] = backlog[i];
+        }
+    }
+    backlog_end = kept_end;
 }
 
 void cluster_drop_backlog(void)

@@ -151,11 +151,17 @@ static void back_up_diff(void)
 static void unmount_share(void)
 {
     begin_spell(ABSENT, 4 * DAY);
+    if (one_in(3)) {
+        wal_disk_write_batch();
+    }
 }
 
 static void fill_share(void)
 {
     begin_spell(FILLED, 4 * DAY);
+    if (one_in(3)) {
+        wal_disk_write_batch();
+    }
 }
 
 /* The newest files matter most, so they are hit more often. */

@@ -50,6 +50,7 @@ static void choose_retention(void)
     switch (draw(1, 5)) {
     case 1:
         tally("year: with the settings of 0.5.0");
+        conf->allow_gap = false;
         conf->keep_days = 0;
         break;
     case 2:
@@ -77,6 +78,7 @@ void people_set_up(void)
         .require_mark = true,
         .verify = true,
         .fast = true,
+        .allow_gap = true,
     };
     choose_retention();
     repository->segment_bytes = SEGMENT_BYTES;

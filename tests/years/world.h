@@ -109,6 +109,8 @@ void cluster_commit(void);
 void cluster_switch_segment(void);
 void cluster_archive(void);
 void cluster_drop_backlog(void);
+/* Drops the segments that wait before this position, except for the oldest one. */
+void cluster_give_up(uint64_t end_lsn);
 struct pg_position cluster_unarchived(void);
 void cluster_promote(void);
 /* Goes back to just before this commit. */
@@ -121,6 +123,12 @@ uint32_t cluster_timeline_at(uint32_t timeline, uint64_t lsn);
 void job_begin(struct job *job, const struct backups_call *call);
 void job_end(struct job *job);
 void job_kill(struct job *job);
+
+/* --- wal_disk.c --- */
+
+/* `second_lsn` is where the second of the waiting segments begins. */
+void wal_disk_watch(uint32_t waiting_count, uint64_t second_lsn);
+void wal_disk_write_batch(void);
 
 /* --- daemon.c --- */
 

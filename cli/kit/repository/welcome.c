@@ -129,6 +129,11 @@ enum status welcome_first(
     }
     ctl_put_true(ctl, section, "verify");
     ctl_put_true(ctl, section, "fast");
+    ctl_put_true(ctl, section, "allow_gap");
+    if (!is_again) {
+        (void)printf("If the archive is away until a disk is nearly full, the database stays, and "
+                     "the archive gets a gap (auto_backup.allow_gap).\n");
+    }
     tree_put_path(&ctl->tree, root, "bootstrap.dcs." BACKUP_SECTION, section);
     if (tree_full(&ctl->tree)) {
         return ERR(err, FULL, "out of memory");

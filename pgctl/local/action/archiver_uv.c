@@ -11,12 +11,11 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/local/action/catch_up_uv.h"
+#include "pgctl/local/action/last_wal_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
-#include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
@@ -35,7 +34,6 @@ struct archiver {
     uint64_t used_ms;   /* When that action was last seen to run. */
     uint64_t limit_lsn; /* Behind this position a replica may remove WAL that waits. */
     char command[RUN_STRINGS_SIZE];
-    char name[WAL_SEGMENT_NAME_SIZE]; /* The daemon runs the command for this file. */
 };
 LOCAL_STATE(archiver);
 
@@ -193,52 +191,6 @@ void archiver_forget(struct local *local)
     local->conf_files->pauses_archiver = false;
 }
 
-/* --- Nobody has taken over. --- */
-
-static job_next archive_file;
-
-/* Notes that the archive has this file, if one is named, and finds the next one. */
-static enum status work_next(struct job *job, struct err *err)
-{
-    char *name = job_args(job, WAL_SEGMENT_NAME_SIZE);
-    const enum status status =
-        name[0] == '\0' ? STATUS_OK : files_mark_archived(&job->files, name, err);
-
-    return status == STATUS_OK ? files_find_unarchived(&job->files, name, err) : status;
-}
-
-static void on_archived(void *owner, const struct run_result *result)
-{
-    struct local *local = owner;
-    char why[PG_TEXT_SIZE];
-
-    if (run_succeeded(result)) {
-        log_info("archived %s, because no other node has taken over", local->archiver->name);
-        job_submit(JOB_NEW(local, work_next, archive_file, local->archiver->name));
-    } else {
-        run_explain(result, why, sizeof why);
-        log_warning("%s is left for the next primary to archive: %s", local->archiver->name, why);
-    }
-    local_unhold(local);
-}
-
-static void archive_file(struct local *local, struct job *job)
-{
-    static const struct run_events events = {.done = on_archived};
-    struct archiver *archiver = local->archiver;
-    struct run_spec spec;
-
-    text_copy_cut(archiver->name, sizeof archiver->name, job_args(job, sizeof archiver->name));
-    if (job->status != STATUS_OK) {
-        log_warning("the last WAL is left for the next primary to archive: %s", job->err.text);
-    } else if (archiver->name[0] != '\0') {
-        archive_make_spec(local, archiver->command, archiver->name, NULL, &spec);
-        spec.limit_ms = CALL_MS;
-        local_hold(local);
-        (void)run_start(local->loop, &spec, &events, local); /* Only its limit ends it. */
-    }
-}
-
 void archiver_close(struct local *local)
 {
     const bool has_stopped = local->archiver->start_id != 0 &&
@@ -248,7 +200,5 @@ void archiver_close(struct local *local)
     if (has_stopped || local->conf_files->pauses_archiver) {
         resume(local);
     }
-    if (has_stopped && watch_is_gone(local) && !local->backlog->has_successor) {
-        job_submit(job_new(local, work_next, archive_file));
-    }
+    last_wal_archive(local, has_stopped ? local->archiver->command : NULL);
 }

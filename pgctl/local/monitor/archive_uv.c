@@ -31,6 +31,7 @@
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/monitor/backup_uv.h"
+#include "pgctl/local/monitor/leftover_uv.h"
 #include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
@@ -53,6 +54,7 @@ struct archive {
     uint64_t lsn;                         /* The WAL of a standby leader ends here ... */
     uint64_t moved_ms;                    /* ... since then. */
     struct told restore;                  /* The restore_command that runs, and since when. */
+    struct told call;                     /* The same for archive_command. */
     char *command;                        /* The one that archive_last_wal() runs. */
     char archived[WAL_SEGMENT_NAME_SIZE]; /* It runs for this file. */
     char released[WAL_SEGMENT_NAME_SIZE]; /* See work_release(); "": nothing was released. */
@@ -64,7 +66,7 @@ LOCAL_STATE(archive);
  * failures. If the shell does not find a program it ends, and nothing is counted, but WAL waits.
  *
  * With archive_mode=on a standby archives nothing. There is a row, with a true in its third cell,
- * only if WAL waits from when it was the primary. That is for its successor, see backlog_uv.c.
+ * only if WAL waits from when it was the primary. See backlog_uv.c and leftover_uv.c.
  *
  * The last cell is NULL unless archive_mode is left over from auto_backup, and no file sets a
  * command. PostgreSQL remembers the line that has set the mode. The cell counts the files that
@@ -94,7 +96,24 @@ static const char query[] =
     "SELECT FROM pg_catalog.pg_ls_archive_statusdir()"
     " WHERE name OPERATOR(pg_catalog.~) '^[0-9A-F]{24}[.]ready$'))";
 
-static void find_failure(bool fails, const char *command, struct findings *found)
+static void note_call(struct local *local)
+{
+    const pid_t call = proc_first_child(children_find(local, "archiver", NULL));
+
+    if (call != local->archive->call.pid) {
+        local->archive->call = (struct told){.pid = call, .since_ms = clock_boot_ms()};
+    }
+}
+
+/* PostgreSQL's log has no word of a call that does not end. */
+static bool archiver_hangs(const struct local *local)
+{
+    return local->archive->call.pid != 0 &&
+           time_since(clock_boot_ms(), local->archive->call.since_ms) >= COMMAND_MS;
+}
+
+static void find_failure(
+    const struct local *local, bool fails, const char *command, struct findings *found)
 {
     const char *path = getenv("PATH");
     char program[60];
@@ -102,7 +121,24 @@ static void find_failure(bool fails, const char *command, struct findings *found
     if (programs_miss(command, path == NULL ? "" : path, program, sizeof program)) {
         findings_add(found, FINDING_ARCHIVE_PROGRAM_MISSING, program);
     } else if (fails) {
-        findings_add(found, FINDING_ARCHIVE_FAILS);
+        findings_add(
+            found, FINDING_ARCHIVE_FAILS,
+            archiver_hangs(local) ? "hangs, so see whether the server of the archive answers"
+                                  : "fails, and PostgreSQL's log says why");
+    }
+}
+
+/* Nobody but this primary can have left a gap in its own timeline. */
+static void find_gap(const struct local *local, struct findings *found)
+{
+    const char *gap = local->backlog->gap;
+    uint32_t timeline = 0;
+
+    if (local->dynamic.backup.allow_gap && wal_segment_timeline(gap, &timeline) &&
+        timeline == local->facts.position.timeline) {
+        findings_add(found, FINDING_WAL_GIVEN_UP, gap);
+    } else if (gap[0] != '\0') {
+        findings_add(found, FINDING_ARCHIVE_GAP, gap);
     }
 }
 
@@ -159,6 +195,11 @@ static void on_archiver(void *owner, const struct sql_result *result)
     }
     if (was_primary && !local->following) {
         findings_add(&found, FINDING_OLD_WAL_WAITS);
+    } else if (was_primary && local->backlog->has_successor && archive_has_own_command(local)) {
+        leftover_archive(local);
+        if (leftover_fails(local)) {
+            findings_add(&found, FINDING_OLD_WAL_REFUSED);
+        }
     } else if (was_primary && local->backlog->has_successor) {
         /* As a primary it would offer these files again, and the archive might refuse them. */
         job_submit(job_new(local, work_give_up, after_give_up));
@@ -176,13 +217,12 @@ static void on_archiver(void *owner, const struct sql_result *result)
             local->backlog->is_foreign = false;
             local->archive->released[0] = '\0';
         }
+        note_call(local);
         find_failure(
-            text_equal(sql_cell(result, 0, 0), "t") && !backup_is_beginning(local),
+            local, text_equal(sql_cell(result, 0, 0), "t") && !backup_is_beginning(local),
             sql_cell(result, 0, 1), &found);
     }
-    if (local->backlog->gap[0] != '\0') {
-        findings_add(&found, FINDING_ARCHIVE_GAP, local->backlog->gap);
-    }
+    find_gap(local, &found);
     (void)problem_tell(local, TOPIC_ARCHIVE, &found);
 }
 
@@ -514,22 +554,31 @@ static void find_waiting(struct local *local)
     job_submit_action(job);
 }
 
-/* `found` is the command of the server as it runs now. The settings may have another one for a
- * primary. */
-static void take_command(struct local *local, const char *found)
+/* The archive_command of the settings for a primary, or else `found`. The caller frees it. */
+static char *find_primary_command(struct local *local, const char *found)
 {
     struct pgparams *pgparams = calloc(1, sizeof *pgparams);
     const size_t used = local->tree.used;
-    const char *command;
+    const char *setting;
+    char *command;
 
     ASSERT(pgparams != NULL);
     local_conf_params(local, NULL, PGPARAMS_ROLE_PRIMARY, &local->refused, pgparams);
-    command = pgparams_find(pgparams, "archive_command");
-    free(local->archive->command);
-    local->archive->command = strdup(command != NULL ? command : found);
-    ASSERT(local->archive->command != NULL);
+    setting = pgparams_find(pgparams, "archive_command");
+    command = strdup(setting != NULL ? setting : found);
+    ASSERT(command != NULL);
     free(pgparams);
     local->tree.used = used;
+    return command;
+}
+
+bool archive_has_own_command(struct local *local)
+{
+    char *command = find_primary_command(local, "");
+    const bool is_own = backlog_is_own_command(local, command);
+
+    free(command);
+    return is_own;
 }
 
 static void on_command(struct local *local, const struct sql_result *result)
@@ -551,7 +600,8 @@ static void on_command(struct local *local, const struct sql_result *result)
             "then demote-cluster again");
         return;
     }
-    take_command(local, sql_cell(result, 0, 0));
+    free(local->archive->command);
+    local->archive->command = find_primary_command(local, sql_cell(result, 0, 0));
     if (local->archive->command[0] == '\0') {
         local->remote_next(local); /* Only PostgreSQL can call an archive_library. */
     } else {

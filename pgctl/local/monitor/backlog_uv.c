@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "backup/pgbackrest/shell.h"
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -83,7 +84,7 @@ static bool is_primary(const struct local *local)
     return local->facts.writable && !local->closing;
 }
 
-static bool is_own_command(const struct local *local, const char *command)
+bool backlog_is_own_command(const struct local *local, const char *command)
 {
     char own[BACKUP_COMMAND_SIZE];
 
@@ -96,8 +97,29 @@ static bool is_own_command(const struct local *local, const char *command)
 
 bool backlog_may_hand_over(const struct local *local, const char *command)
 {
-    return is_own_command(local, command) ||
+    return backlog_is_own_command(local, command) ||
            (local->dynamic.hand_over_archiving && command[0] != '\0');
+}
+
+bool backlog_allows_gap(const struct local *local)
+{
+    return local->dynamic.backup.stanza != NULL && local->dynamic.backup.allow_gap &&
+           !local->dynamic.pause;
+}
+
+void backlog_note_given_up(struct local *local, const char *name)
+{
+    struct backlog *backlog = local->backlog;
+
+    log_warning("the disk has too little room, so WAL up to %s is given up unarchived", name);
+    if (backlog->gap[0] == '\0') {
+        act_record(ACT_WAL, "WAL is given up unarchived, because the disk has too little room");
+    }
+    if (strcmp(name, backlog->gap) > 0) {
+        text_copy_cut(backlog->gap, sizeof backlog->gap, name);
+    }
+    backlog->is_foreign = false;
+    archive_look_soon(local);
 }
 
 static void set_oldest(struct local *local, struct pg_position oldest)
@@ -448,7 +470,8 @@ static void after_find(struct local *local, struct job *job)
         archive_wake(local);
     } else if (backlog->file_waits) {
         /* A file that the archive has with other contents would stop the archiver for good. */
-        if (text_equal(backlog->name, backlog->failed) && is_own_command(local, backlog->command)) {
+        if (text_equal(backlog->name, backlog->failed) &&
+            backlog_is_own_command(local, backlog->command)) {
             check_refused(local, "PostgreSQL's archiver fails");
         }
     } else if (backlog->is_queued && backlog->file.lsn != 0) {
@@ -471,7 +494,8 @@ static void find_next(struct local *local, job_work *work)
     args->timelines.own = local->facts.position.timeline;
     args->shape = archive_shape(local);
     args->may_queue = !local->backlog->is_queued && !local->backlog->cannot_queue &&
-                      !local->backlog->is_foreign && is_own_command(local, local->backlog->command);
+                      !local->backlog->is_foreign &&
+                      backlog_is_own_command(local, local->backlog->command);
     submit(local, job);
 }
 

@@ -49,6 +49,13 @@ void backlog_take(struct local *local, struct pg_position oldest);
 /* The action of a primary goes on with `next` when the backlog is archived, or it fails. */
 void backlog_await(struct local *local, local_step *next);
 
+/* True if the daemon may give WAL up to make room. In a pause people decide that themselves. */
+bool backlog_allows_gap(const struct local *local);
+/* The archive will never get this segment. The gap counts until a later backup. */
+void backlog_note_given_up(struct local *local, const char *name);
+
+/* True for the archive_command of auto_backup. */
+bool backlog_is_own_command(const struct local *local, const char *command);
 /* True if a planned stop may leave the last calls of this archive_command to the next primary. */
 bool backlog_may_hand_over(const struct local *local, const char *command);
 /* True while such a stop may have left WAL that PostgreSQL's own stop would not archive. */

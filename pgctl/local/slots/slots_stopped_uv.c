@@ -66,6 +66,23 @@ static bool may_be_of_member(const struct local *local, const char *name)
                : local->pg.use_slots && !slots_is_ignored(local, name, NULL, NULL);
 }
 
+uint64_t slots_stopped_users_lsn(const struct local *local, const struct job *job)
+{
+    const struct stopped_slots *slots = job->memory;
+    uint64_t oldest_lsn = UINT64_MAX;
+
+    for (uint32_t i = 0; i < slots->count; i++) {
+        const struct stopped_slot *slot = &slots->items[i];
+        const bool is_users = slot->summary.is_logical || slots_is_permanent(local, slot->name) ||
+                              !may_be_of_member(local, slot->name);
+
+        if (is_users && slot->summary.restart_lsn != 0 && slot->summary.restart_lsn < oldest_lsn) {
+            oldest_lsn = slot->summary.restart_lsn;
+        }
+    }
+    return oldest_lsn;
+}
+
 static bool is_uncopied(struct local *local, const struct stopped_slot *slot)
 {
     if (slot->summary.restart_lsn == 0 || slot_is_builtin(slot->name) ||

@@ -73,4 +73,8 @@ bool readers_await_answer(const struct local *local);
 /* Ends all other WAL senders if the stop has waited long enough for them. Call it regularly. */
 void readers_end(struct local *local);
 
+/* For the job of slots_stopped_read(): the oldest WAL that a slot keeps for somebody other than a
+ * member; UINT64_MAX: none does. */
+uint64_t slots_stopped_users_lsn(const struct local *local, const struct job *job);
+
 #endif
