@@ -285,7 +285,14 @@ static enum status give_up(const char *path, const char *name, const void *conte
                                                       : files_sys_err(err, "rename", path);
 }
 
-enum status files_give_up_archiving(const struct files *files, uint32_t timeline, struct err *err)
+static enum status give_up_history(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    return text_ends_with(name, ".history" READY) ? give_up(path, name, context, err) : STATUS_OK;
+}
+
+static enum status give_up_before(
+    const struct files *files, uint32_t timeline, files_visitor *visit, struct err *err)
 {
     char end[WAL_SEGMENT_NAME_SIZE];
     char path[FILES_PATH_SIZE];
@@ -294,10 +301,20 @@ enum status files_give_up_archiving(const struct files *files, uint32_t timeline
     (void)snprintf(end, sizeof end, "%08" PRIX32, timeline);
     if (status == STATUS_OK) {
         files_act_begin(files);
-        status = files_each(path, give_up, end, err);
+        status = files_each(path, visit, end, err);
         files_act_end(files);
     }
     return status;
+}
+
+enum status files_give_up_archiving(const struct files *files, uint32_t timeline, struct err *err)
+{
+    return give_up_before(files, timeline, give_up, err);
+}
+
+enum status files_give_up_histories(const struct files *files, uint32_t timeline, struct err *err)
+{
+    return give_up_before(files, timeline, give_up_history, err);
 }
 
 enum status files_write_unarchived(

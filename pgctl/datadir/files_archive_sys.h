@@ -42,6 +42,9 @@ MUST_CHECK enum status files_compare_restored(
  * more. */
 MUST_CHECK enum status files_give_up_archiving(
     const struct files *files, uint32_t timeline, struct err *err);
+/* The same for history files alone, which every node has. */
+MUST_CHECK enum status files_give_up_histories(
+    const struct files *files, uint32_t timeline, struct err *err);
 
 /* Makes this segment wait for PostgreSQL's archiver. STATUS_NOT_FOUND if it has been removed. */
 MUST_CHECK enum status files_mark_waiting(

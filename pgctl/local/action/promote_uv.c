@@ -469,6 +469,7 @@ struct promote_args {
     struct files_timelines timelines;
     struct pg_origin origin;
     bool has_backlog; /* The daemon archives what earlier primaries have left. */
+    bool has_own_command;
     bool writes_record;
 };
 
@@ -482,8 +483,11 @@ static enum status work_promote(struct job *job, struct err *err)
         status = files_skip_timelines(&job->files, &args->timelines, err);
     }
     /* The primary in between may have archived these files, and a refusal would stop the archiver.
-     * The backlog goes by its note, so nothing is left out. */
-    if (status == STATUS_OK && args->has_backlog) {
+     * The backlog goes by its note, so nothing is left out. The command of auto_backup takes a
+     * segment twice, so these go on waiting, and no checkpoint removes their only copy. */
+    if (status == STATUS_OK && args->has_backlog && args->has_own_command) {
+        status = files_give_up_histories(&job->files, args->timelines.own, err);
+    } else if (status == STATUS_OK && args->has_backlog) {
         status = files_give_up_archiving(&job->files, args->timelines.own, err);
     }
     if (status == STATUS_OK && args->writes_record) {
@@ -531,6 +535,7 @@ static void on_armed(struct local *local, const struct guard_refused *refused)
     }
     job = job_new(local, work_promote, signal_promote);
     args = job_args(job, sizeof *args);
+    args->has_own_command = archive_has_own_command(local);
     args->has_backlog = local->facts.unarchived.timeline != 0;
     args->origin.cluster = local->action.cluster;
     args->timelines = (struct files_timelines){

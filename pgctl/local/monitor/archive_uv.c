@@ -50,6 +50,7 @@
 /* What is known of the archive. */
 struct archive {
     uint64_t looked_ms; /* When we last looked whether WAL is archived. */
+    bool has_own_command;
     uint64_t put_off_sum;
     uint64_t lsn;                         /* The WAL of a standby leader ends here ... */
     uint64_t moved_ms;                    /* ... since then. */
@@ -182,6 +183,11 @@ static void after_release(struct local *local, struct job *job)
     }
 }
 
+bool archive_has_own_command(const struct local *local)
+{
+    return local->archive->has_own_command && local->dynamic.backup.stanza != NULL;
+}
+
 static void on_archiver(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -192,6 +198,10 @@ static void on_archiver(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         log_debug("it is not known whether WAL is archived: %s", result->text);
         return;
+    }
+    /* The command is empty while the archiver pauses. */
+    if (result->row_count > 0 && sql_cell(result, 0, 1)[0] != '\0') {
+        local->archive->has_own_command = backlog_is_own_command(local, sql_cell(result, 0, 1));
     }
     if (was_primary && !local->following) {
         findings_add(&found, FINDING_OLD_WAL_WAITS);
@@ -554,31 +564,22 @@ static void find_waiting(struct local *local)
     job_submit_action(job);
 }
 
-/* The archive_command of the settings for a primary, or else `found`. The caller frees it. */
-static char *find_primary_command(struct local *local, const char *found)
+/* `found` is the command of the server as it runs now. The settings may have another one for a
+ * primary. */
+static void take_command(struct local *local, const char *found)
 {
     struct pgparams *pgparams = calloc(1, sizeof *pgparams);
     const size_t used = local->tree.used;
-    const char *setting;
-    char *command;
+    const char *command;
 
     ASSERT(pgparams != NULL);
     local_conf_params(local, NULL, PGPARAMS_ROLE_PRIMARY, &local->refused, pgparams);
-    setting = pgparams_find(pgparams, "archive_command");
-    command = strdup(setting != NULL ? setting : found);
-    ASSERT(command != NULL);
+    command = pgparams_find(pgparams, "archive_command");
+    free(local->archive->command);
+    local->archive->command = strdup(command != NULL ? command : found);
+    ASSERT(local->archive->command != NULL);
     free(pgparams);
     local->tree.used = used;
-    return command;
-}
-
-bool archive_has_own_command(struct local *local)
-{
-    char *command = find_primary_command(local, "");
-    const bool is_own = backlog_is_own_command(local, command);
-
-    free(command);
-    return is_own;
 }
 
 static void on_command(struct local *local, const struct sql_result *result)
@@ -600,8 +601,7 @@ static void on_command(struct local *local, const struct sql_result *result)
             "then demote-cluster again");
         return;
     }
-    free(local->archive->command);
-    local->archive->command = find_primary_command(local, sql_cell(result, 0, 0));
+    take_command(local, sql_cell(result, 0, 0));
     if (local->archive->command[0] == '\0') {
         local->remote_next(local); /* Only PostgreSQL can call an archive_library. */
     } else {

@@ -19,8 +19,8 @@ void archive_forbid_async(struct run_spec *spec);
 /* By itself the archiver would look only once a minute for files that the daemon has given it. */
 void archive_wake(const struct local *local);
 
-/* True if the settings give a primary the archive_command of auto_backup. */
-bool archive_has_own_command(struct local *local);
+/* True if the server was last seen with the archive_command of auto_backup. */
+bool archive_has_own_command(const struct local *local);
 
 void archive_watch(struct local *local);
 /* The next status brings another look. */

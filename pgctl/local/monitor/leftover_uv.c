@@ -84,7 +84,7 @@ static bool is_left_to_us(const struct local *local, struct pg_position segment)
     return segment.timeline == local->control.timeline;
 }
 
-static bool may_run(struct local *local)
+static bool may_run(const struct local *local)
 {
     return !local->closing && !local->facts.writable && !promote_is_under_way(local) &&
            !watch_makes_directory(local) && archive_has_own_command(local);

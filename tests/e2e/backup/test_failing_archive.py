@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 import net
+import windows
 from host import own_by_postgres
 from lab import PASSWORD, Lab, full
 from repository import archive_a_segment
@@ -109,6 +110,7 @@ def test_a_batch_that_outruns_the_archive_loses_nothing_while_there_is_room(lab)
 def test_the_primary_takes_three_times_its_disk_and_a_restore_works_afterwards(lab, away):
     primary, backups = lab.primary(), lab.repository.labels()
     postmaster = lab.nodes[primary].postmaster()
+    before = lab.wait_for(lambda: windows.promise(lab).get("windows"), "the windows")
     with away(lab):
         write_segments(lab, primary, 3 * SEGMENTS + 2)
         assert "was given up unarchived" in told(lab)
@@ -123,7 +125,7 @@ def test_the_primary_takes_three_times_its_disk_and_a_restore_works_afterwards(l
 
     lab.wait_for(has_new_backup, "a backup by itself")
     lab.wait_for(lambda: "given up" not in told(lab), "the end of the warning")
-    lab.wait_for(lambda: told(lab).count(" and from ") >= 1, "a second window")
+    windows.wait_for_windows(lab, len(before) + 1)
     assert "damaged" not in told(lab)
     assert_a_restore_has_every_row(lab)
 
