@@ -10,17 +10,14 @@
 #include "backup/line.h"
 #include "base/file_sys.h"
 #include "base/name.h"
-#include "base/number.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/recovery/fetch_sys.h"
+#include "cli/kit/recovery/fit_sys.h"
 #include "cli/kit/recovery/scan_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/restore/serving_sys.h"
 #include "cli/restore/sets_sys.h"
-
-#define MB          UINT64_C(1000000)
-#define SPARE_BYTES (400 * MB) /* For the WAL of the recovery, and of the primary meanwhile. */
 
 static enum status refuse_inside(const struct link *link, void *parent, struct err *err)
 {
@@ -63,48 +60,12 @@ static enum status check_into(const struct restore *restore, struct err *err)
                : ERR(err, INVALID, "--into: \"%s\" is not empty; give a new directory", dir);
 }
 
-static enum status check_room_at(const char *path, uint64_t bytes, struct err *err)
-{
-    const uint64_t needed = bytes + bytes / 10 + SPARE_BYTES;
-    const uint64_t free_bytes = links_free_bytes(path);
-
-    return free_bytes >= needed
-               ? STATUS_OK
-               : ERR(err, FULL,
-                     "the volume of \"%s\" has %" PRIu64 " MB free, and the restore needs %" PRIu64
-                     " MB there. Make room, for example with `" CTL_NAME
-                     " restore --done` after an earlier restore, or use --into on another volume",
-                     path, free_bytes / MB, needed / MB);
-}
-
-struct room {
-    const char *data;
-    uint64_t bytes; /* What is left for the volume of the data directory. */
-};
-
-/* The repository tells only the whole size, so a tablespace counts with its present one. */
-static enum status check_room_beside(const struct link *link, void *context, struct err *err)
-{
-    struct room *room = context;
-    uint64_t bytes;
-
-    if (links_share_volume(link->target, room->data)) {
-        return STATUS_OK;
-    }
-    bytes = link->oid == NULL ? 0 : u64_min(links_used_bytes(link->target), room->bytes);
-    room->bytes -= bytes;
-    return check_room_at(link->target, bytes, err);
-}
-
 static enum status check_room(const struct restore *restore, uint64_t bytes, struct err *err)
 {
-    struct room room = {.data = restore->data, .bytes = bytes};
-
-    if (restore->recovery.use != RECOVERY_COPY &&
-        links_each(restore->data, check_room_beside, &room, err) != STATUS_OK) {
-        return err->status;
+    if (restore->recovery.use == RECOVERY_COPY) {
+        return fit_check_room_at(restore->recovery.dir, bytes, err);
     }
-    return check_room_at(restore->recovery.dir, room.bytes, err);
+    return fit_check_room(restore->data, restore->recovery.dir, bytes, err);
 }
 
 static enum status name_out(struct restore *restore, const char *kind, struct err *err)
@@ -119,7 +80,7 @@ static enum status name_out(struct restore *restore, const char *kind, struct er
                      "\"%s%s\" is in the way: move it, or remove it with `" CTL_NAME
                      " restore --done`",
                      data, facts->out)
-               : sets_check(data, err);
+               : fit_check_renames(data, err);
 }
 
 static enum status tell_cluster(const struct restore *restore, struct err *err)

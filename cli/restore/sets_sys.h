@@ -14,9 +14,6 @@
 void sets_name(const char *data, const char *end, char dir[DIRS_PATH_SIZE]);
 bool sets_exists(const char *data, const char *end);
 
-/* INVALID, with the remedy, if the set in use cannot be renamed. */
-MUST_CHECK enum status sets_check(const char *data, struct err *err);
-
 /*
  * With these three steps the set in use gets the end `out`, and the set `in` takes its place. After
  * a crash, begin with the first one again, as long as `in` exists. No server may run in either set
