@@ -454,6 +454,26 @@ static struct value verified(const struct show *show)
     return of_time(show_backups(show)->verified_wall_ms);
 }
 
+static struct ha_rehearsal last_test(const struct show *show)
+{
+    const struct ha_member_view *tester = show_last_tester(show);
+
+    if (tester == NULL) {
+        return (struct ha_rehearsal){.passed_wall_ms = 0};
+    }
+    return tester->status.rehearsal;
+}
+
+static struct value tested(const struct show *show)
+{
+    return of(last_test(show).passed_wall_ms / 1000);
+}
+
+static struct value test_duration(const struct show *show)
+{
+    return of_ms(last_test(show).took_ms);
+}
+
 static struct value unarchived(const struct show *show)
 {
     return of(show->view->forecast.unarchived_bytes);
@@ -568,6 +588,10 @@ static const struct metric own[] = {
     GAUGE(
         backup_window_end_timestamp_seconds, "When the newest such span ends so far.", window_end),
     GAUGE(backup_verified_timestamp_seconds, "When the repository was last verified.", verified),
+    GAUGE(
+        backup_tested_timestamp_seconds,
+        "When a restore test last passed on a member; 0 if none has.", tested),
+    GAUGE(backup_test_duration_seconds, "How long the restore of that test took.", test_duration),
     GAUGE(nodes_may_fail, "This many more voters may fail, and a majority is left.", may_fail),
     GAUGE(losses_certain, "Losses of commits that nobody has acknowledged.", certain),
     GAUGE(losses_possible, "Possible losses that nobody has acknowledged.", possible),

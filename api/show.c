@@ -121,3 +121,19 @@ const struct pg_backups *show_backups(const struct show *show)
     }
     return best;
 }
+
+const struct ha_member_view *show_last_tester(const struct show *show)
+{
+    const struct ha_member_view *last = NULL;
+    uint64_t last_wall_ms = 0;
+
+    for (uint32_t i = 0; i < show->view->member_count; i++) {
+        const struct ha_member_view *member = &show->view->members[i];
+
+        if (member->status.rehearsal.passed_wall_ms > last_wall_ms) {
+            last = member;
+            last_wall_ms = member->status.rehearsal.passed_wall_ms;
+        }
+    }
+    return last;
+}

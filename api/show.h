@@ -62,4 +62,7 @@ uint32_t show_rings(uint32_t rings, const char *names[SHOW_RINGS_MAX]);
 /* What the leader knows of the backups, or else the member that knows the newest one. */
 const struct pg_backups *show_backups(const struct show *show);
 
+/* The member on which `backup test` has passed last; NULL if it has on none. */
+const struct ha_member_view *show_last_tester(const struct show *show);
+
 #endif

@@ -3,10 +3,12 @@
  */
 #include <string.h>
 
+#include "backup/catalogue.h"
 #include "base/assert.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/surroundings_uv.h"
 #include "findings/collect/machine_sys.h"
+#include "findings/collect/rehearsal_sys.h"
 #include "findings/collect/restore_sys.h"
 #include "ha/report/view.h"
 
@@ -14,11 +16,30 @@
 #define GLANCE_MS     100 /* `restore` waits until this daemon has noticed its end. */
 #define WHOLE_EVERY   12  /* The looks in between are only at what changes quickly. */
 
+static void look_at_rehearsal(struct machine_watch *watch)
+{
+    struct rehearsal_record record = {.place = 0};
+
+    for (uint32_t i = 0; i < watch->places.dir_count; i++) {
+        const struct machine_place *dir = &watch->places.dirs[i];
+
+        if (text_equal(dir->setting, "raft.data_dir")) {
+            rehearsal_collect(dir->path, watch->backups_place, &record, &watch->restores);
+        }
+    }
+    watch->rehearsal = (struct ha_rehearsal){
+        .passed_wall_ms = record.passed_wall_ms,
+        .took_ms = record.took_ms,
+        .failed_wall_ms = record.failure.wall_ms,
+        .refused_wall_ms = record.refusal.wall_ms};
+}
+
 static void work_look(uv_work_t *work)
 {
     struct machine_watch *watch = container_of(work, struct machine_watch, work);
 
     restore_collect(&watch->places, &watch->restores);
+    look_at_rehearsal(watch);
     if (watch->glances != 0) {
         return;
     }
@@ -44,6 +65,7 @@ static void on_looked(uv_work_t *work, int status)
         daemon->machine = watch->found;
     }
     daemon_report(daemon, TOPIC_RESTORE, &watch->restores);
+    daemon->rehearsal = watch->rehearsal;
     /* libuv refuses only a timer that is being closed. */
     if (findings_find(&watch->restores, FINDING_RESTORE_UNFINISHED, NULL) &&
         uv_timer_start(&watch->timer, on_timer, GLANCE_MS, LOOK_EVERY_MS) == 0) {
@@ -70,6 +92,7 @@ static void on_timer(uv_timer_t *timer)
             &daemon->conf.conf, &daemon->effective->postgresql,
             daemon->local == NULL || daemon->closing ? "" : local_server_certificate(daemon->local),
             &watch->places);
+        watch->backups_place = backups_place(&daemon->effective->dynamic.backup);
         watch->daemon_has_read = watch->was_reloaded;
         watch->was_reloaded = false;
         watch->server_has_read = reload_wall_ms != watch->server_reload_wall_ms;

@@ -74,6 +74,8 @@ function drawBackup({ backup }) {
     return backup ? [html("h2", "", "Backups"), html("dl", "lines",
         figure("last", moment(backup.last), false),
         ...reach(backup),
+        backup.tested && figure("tested",
+            `${moment(backup.tested.time)}, restored in ${duration(backup.tested.duration_ms)}`, false),
         backup.running && figure("now", "a backup is being made", false))] : [];
 }
 

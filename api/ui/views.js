@@ -79,6 +79,7 @@
  * @property {{level: "ok" | "warning" | "wrong"}} [verdict]
  * @property {Forecast} [forecast]
  * @property {{last?: string, restorable_since?: string, running: boolean, verified?: string,
+ *     tested?: {time: string, duration_ms: number, member: string},
  *     windows?: {from: string, to: string, open: boolean}[]}} [backup]
  * @property {object[]} [losses]
  */

@@ -34,10 +34,25 @@ bool outlook_is_usual(const struct node *cluster)
             !member_flag(tree_child(cluster, "verdict"), "successor_is_flawed"));
 }
 
+static void add_tested(const struct node *tested, const char *indent, struct text *out)
+{
+    if (tested == NULL) {
+        return;
+    }
+    text_addf(out, "%sA restore test last passed at ", indent);
+    visible_add(out, member_field(tested, "time"));
+    text_add(out, " on ");
+    visible_add(out, member_field(tested, "member"));
+    text_add(out, ", and the restore took ");
+    amount_add_span(out, member_number(tested, "duration_ms"));
+    text_add(out, ".\n");
+}
+
 void outlook_add_windows(const struct node *backup, const char *indent, struct text *out)
 {
     const struct node *windows = backup == NULL ? NULL : tree_child(backup, "windows");
 
+    add_tested(tree_child(backup, "tested"), indent, out);
     if (windows == NULL) {
         return;
     }

@@ -310,13 +310,37 @@ static void collect_state(
     }
 }
 
-/* A member that is down has to be mended first. What its clients would meet can wait. */
-static void take_own(const struct findings *own, bool runs, struct findings *found)
+static bool has_test_passed_since(const struct ha *ha, uint64_t wall_ms)
 {
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_status *status = ha_known_status(ha, ha->raft.members[i].id);
+
+        if (status != NULL && status->rehearsal.passed_wall_ms > wall_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The timer of `backup test` may never choose this node again, so a test on any node counts. */
+static bool is_outdated(const struct ha *ha, const struct ha_status *status, enum finding_code code)
+{
+    if (code == FINDING_BACKUP_TEST_FAILED) {
+        return has_test_passed_since(ha, status->rehearsal.failed_wall_ms);
+    }
+    return code == FINDING_BACKUP_TEST_REFUSED &&
+           has_test_passed_since(ha, status->rehearsal.refused_wall_ms);
+}
+
+/* A member that is down has to be mended first. What its clients would meet can wait. */
+static void take_own(
+    const struct ha *ha, const struct ha_status *status, bool runs, struct findings *found)
+{
+    const struct findings *own = &status->findings;
     struct finding one;
 
     for (size_t at = 0; findings_next(own, &at, &one);) {
-        if (runs || (one.traits & FINDING_RISK) == 0) {
+        if ((runs || (one.traits & FINDING_RISK) == 0) && !is_outdated(ha, status, one.code)) {
             findings_put(found, &one);
         }
     }
@@ -347,7 +371,7 @@ void collect_member(
     if (status->data == PG_DATA_BROKEN && status->state == HA_STATE_CREATING_REPLICA) {
         return; /* The copy repairs them. */
     }
-    take_own(&status->findings, runs, found);
+    take_own(ha, status, runs, found);
     collect_state(ha, member, found);
     if (runs) {
         collect_failover(ha, member, found);
