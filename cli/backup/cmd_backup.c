@@ -4,6 +4,7 @@
 #include "base/clock_sys.h"
 #include "base/name.h"
 #include "cli/backup/job.h"
+#include "cli/backup/rehearsal.h"
 #include "cli/cmd.h"
 #include "cli/kit/recovery/retry_sys.h"
 #include "cli/kit/repository/welcome.h"
@@ -106,22 +107,48 @@ static int back_up(struct backup_job *job, bool is_full)
     return CTL_OK;
 }
 
+/* True if an option says how a test is made. */
+static bool shapes_test(const struct rehearsal_request *test)
+{
+    return test->scratch != NULL || test->superuser != NULL || test->timeline != NULL ||
+           test->files.count != 0 || test->databases.count != 0 || test->one_replica;
+}
+
 static int run_verb(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "backup [OPTION]... enable [DIR] | list | now | verify";
+    static const char usage[] = "backup [OPTION]... enable [DIR] | list | now | verify | test";
     static struct backup_job job; /* It is large. */
     const char *stanza = NULL;
     const char *directory = NULL;
     bool is_full = false;
+    struct rehearsal_request test = {.stanza = NULL};
     const struct options_spec specs[] = {
         OPTION_VALUE(
-            "stanza", 0, &stanza, "NAME", "enable, list: its name; default that of the cluster"),
+            "stanza", 0, &stanza, "NAME",
+            "enable, list, test: its name; default that of the cluster"),
+        OPTION_VALUE("s", 0, &stanza, "NAME", NULL), /* Scripts may have this abbreviation. */
         OPTION_VALUE(
-            "repository", 0, &directory, "DIR", "list, with --stanza: where it is; needs no node"),
+            "repository", 0, &directory, "DIR",
+            "list, test, with --stanza: where it is; needs no node"),
         OPTION_FLAG(
             "restart", 0, &job.restarts,
             "enable: then restart PostgreSQL where a restart is pending"),
         OPTION_FLAG("full", 0, &is_full, "now: a full backup, and not a differential one"),
+        OPTION_LIST(
+            "sql", 0, &test.files, "FILE", "test: your checks; an error, false or NULL fails"),
+        OPTION_LIST(
+            "database", 0, &test.databases, "NAME", "test: one for each --sql; default postgres"),
+        OPTION_VALUE(
+            "scratch", 0, &test.scratch, "DIR", "test: make the copy below this directory"),
+        OPTION_VALUE(
+            "superuser", 0, &test.superuser, "NAME", "test: default that of the node, or postgres"),
+        OPTION_VALUE(
+            "timeline", 0, &test.timeline, "NUMBER",
+            "test: follow this one, if the archive branches"),
+        OPTION_FLAG(
+            "one-replica", 0, &test.one_replica,
+            "test: act only if the nodes choose this one; for timers"),
+        OPTION_FLAG("clean", 0, &test.only_cleans, "test: only remove what a killed test has left"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     const char *verb = call.count == 0 ? "" : call.words[0];
@@ -133,6 +160,16 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
     struct err err;
     int status;
 
+    job.ctl = ctl;
+    if (text_equal(verb, "test") && call.count == 1 && !job.restarts && !is_full &&
+        (!test.only_cleans || (is_plain && !shapes_test(&test)))) {
+        test.stanza = stanza;
+        test.repository = directory;
+        return rehearsal_command(&job, &test);
+    }
+    if (test.only_cleans || shapes_test(&test)) {
+        return ctl_call_usage(&call, usage);
+    }
     if (text_equal(verb, "list") && call.count == 1 && stanza != NULL && !job.restarts &&
         !is_full) {
         job.repository.backup = (struct conf_backup){.stanza = stanza, .directory = directory};
@@ -144,7 +181,6 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
     if (!enables && !lists && !verifies && !(is_plain && text_equal(verb, "now"))) {
         return ctl_call_usage(&call, usage);
     }
-    job.ctl = ctl;
     if (backup_read_node(&job, !lists, &err) != STATUS_OK) {
         status = ctl_fail(&err);
     } else if (job.node.file.conf.witness && enables) {

@@ -93,13 +93,13 @@ void query_close(struct query *query)
     }
 }
 
-enum status query_run(struct query *query, const char *sql, struct err *err)
+static enum status take_result(struct query *query, PGresult *result, struct err *err)
 {
     const char *sqlstate;
     ExecStatusType status;
 
     PQclear(query->result);
-    query->result = PQexec(query->conn, sql);
+    query->result = result;
     sqlstate = PQresultErrorField(query->result, PG_DIAG_SQLSTATE);
     text_copy_cut(query->sqlstate, sizeof query->sqlstate, sqlstate == NULL ? "" : sqlstate);
     status = PQresultStatus(query->result);
@@ -109,6 +109,27 @@ enum status query_run(struct query *query, const char *sql, struct err *err)
     return status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || status == PGRES_EMPTY_QUERY
                ? STATUS_OK
                : fail(err, PQerrorMessage(query->conn));
+}
+
+enum status query_run(struct query *query, const char *sql, struct err *err)
+{
+    return take_result(query, PQexec(query->conn, sql), err);
+}
+
+enum status query_run_each(
+    struct query *query, const char *sql, query_visitor *visit, void *context, struct err *err)
+{
+    if (PQsendQuery(query->conn, sql) == 0) {
+        return fail(err, PQerrorMessage(query->conn));
+    }
+    for (PGresult *result; (result = PQgetResult(query->conn)) != NULL;) {
+        if (take_result(query, result, err) != STATUS_OK ||
+            (PQresultStatus(result) != PGRES_EMPTY_QUERY &&
+             visit(query, context, err) != STATUS_OK)) {
+            return err->status;
+        }
+    }
+    return STATUS_OK;
 }
 
 const char *query_sqlstate(const struct query *query)
