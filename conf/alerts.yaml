@@ -100,6 +100,14 @@ groups:
         annotations:
           summary: "{{ $labels.scope }}: {{ $labels.member }} has the finding {{ $labels.code }}. `pgbatonctl list` says what helps."
 
+      # A failed test is a finding, for the rule above. This one is silent until a test has passed.
+      - alert: RestoreTestIsOverdue
+        expr: time() - (max by (scope) (pgbaton_backup_tested_timestamp_seconds) > 0) > 15 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.scope }}: no restore test has passed for 15 days. Run `pgbatonctl backup test` on a replica."
+
       - alert: RestoresHaveANewGap
         expr: max by (scope) (pgbaton_backup_windows) > clamp_min(max by (scope) (pgbaton_backup_windows offset 1h), 1)
         for: 5m

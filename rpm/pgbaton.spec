@@ -71,6 +71,8 @@ fi
 %preun
 # On removal the daemon hands the cluster over and stops PostgreSQL.
 if [ "$1" -eq 0 ] && [ -d /run/systemd/system ]; then
+    systemctl --quiet disable --now pgbaton-backup-test.timer || :
+    systemctl stop pgbaton-backup-test.service || :
     systemctl --quiet disable --now pgbaton.service || :
 fi
 
@@ -80,6 +82,8 @@ fi
 %{_bindir}/pgbaton-guard
 %{_bindir}/pgbatonctl
 %{_prefix}/lib/systemd/system/pgbaton.service
+%{_prefix}/lib/systemd/system/pgbaton-backup-*
+%{_prefix}/lib/systemd/system/multi-user.target.wants/pgbaton-backup-clean.service
 %{_datadir}/bash-completion/completions/pgbatonctl
 %{_mandir}/man1/pgbatonctl.1*
 %{_mandir}/man8/pgbaton.8*

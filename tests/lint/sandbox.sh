@@ -3,3 +3,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 systemd-analyze security --no-pager --offline=true --threshold=29 conf/pgbaton.service
+# The units of `backup test` need no capabilities.
+for unit in conf/pgbaton-backup-*.service; do
+    systemd-analyze security --no-pager --offline=true --threshold=25 "$unit"
+done

@@ -25,6 +25,7 @@ WELL = {
     "n1 patroni_replica": 0, "n1 patroni_postgres_streaming": 0, "n1 pgbaton_guard_rings": 3,
     "n1 patroni_xlog_replayed_location": 0,
 }
+OVERDUE = "RestoreTestIsOverdue"  # It needs weeks, and so has its own test.
 GONE = "_"
 # n1 leads a standby cluster. Its guard has no watchdog then.
 DEMOTED = {
@@ -63,6 +64,8 @@ CASES = [
     ({"finding disk_low note accepted": 1, "finding wraparound_near note accepted": 1}, 26, []),
     ({"finding clock_not_kept": 1}, 30, []),
     ({"finding backup_overdue warning": 1}, 16, ["BackupNeedsAttention"]),
+    ({"finding backup_test_failed warning": 1}, 16, ["BackupNeedsAttention"]),
+    ({"finding backup_test_refused": 1}, 16, []),
     ({"pgbaton_backup_windows": 2}, 66, ["RestoresHaveANewGap"]),
     ({"pgbaton_backup_windows": 2}, 80, []),
     ({"pgbaton_backup_windows": 1}, 66, []),
@@ -131,8 +134,23 @@ def promtool_test(change, minute, alerts):
             "promql_expr_test": [{"expr": query, "eval_time": f"{minute}m", "exp_samples": firing}]}
 
 
+def test_a_restore_test_is_overdue_only_where_one_has_passed_long_ago(tmp_path):
+    passed = [("never", "n1", 0), ("old", "n1", 60), ("new", "n1", 60), ("new", "n2", 7 * 86400)]
+    test = {"interval": "1d", "input_series": [
+        {"series": f'pgbaton_backup_tested_timestamp_seconds{{scope="{scope}", name="{name}"}}',
+         "values": f"{seconds}x16"} for scope, name, seconds in passed]}
+    test["promql_expr_test"] = [
+        {"expr": f"count by (scope) ({RULES[OVERDUE]['expr']})", "eval_time": day,
+         "exp_samples": firing}
+        for day, firing in (("15d", []), ("16d", [{"labels": '{scope="old"}', "value": 1}]))]
+    (tmp_path / "test.yaml").write_text(
+        yaml.safe_dump({"evaluation_interval": "1d", "tests": [test]}))
+    promtool("test", "rules", tmp_path / "test.yaml")
+
+
 def test_each_alert_fires_for_its_cause_and_no_other_one_does(tmp_path):
-    assert {alert.split()[0] for _, _, alerts in CASES for alert in alerts} == set(RULES)
+    covered = {alert.split()[0] for _, _, alerts in CASES for alert in alerts}
+    assert covered == set(RULES) - {OVERDUE}
     file = tmp_path / "tests.yaml"
     file.write_text(json.dumps({"rule_files": [str(ALERTS)], "evaluation_interval": "1m",
                                 "tests": [promtool_test(*case) for case in CASES]}))

@@ -158,6 +158,10 @@ STATES = {
     "backup": ({"members": [LEADER, member("n2")], "backup": {
         "last": "2031-03-15T12:00:00+00:00", "restorable_since": "2031-02-15T12:00:00+00:00",
         "running": True}}, "No problem found", ["Mar 2031", "Feb 2031", "a backup is being made"]),
+    "tested": ({"members": [LEADER, member("n2")], "backup": {
+        "last": "2031-03-15T12:00:00+00:00",
+        "tested": {"time": "2031-07-15T12:00:00+00:00", "duration_ms": 725000, "member": "n2"}}},
+        "No problem found", ["Jul 2031", "restored in 12"]),
     "windows": ({"members": [LEADER, member("n2")], "backup": {
         "last": "2031-04-15T12:00:00+00:00", "verified": "2031-05-15T12:00:00+00:00", "windows": [
             {"from": "2031-01-15T12:00:00+00:00", "to": "2031-02-15T12:00:00+00:00", "open": False},
