@@ -265,7 +265,7 @@ e2e-install: deps deb rpm
 	@$(call install_packages,machines)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q \
-		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py sources.py)
+		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py sources.py weekly.py)
 
 # The commands of the README, each in an empty Debian 12, from a clone of what is committed.
 e2e-fresh:
@@ -428,7 +428,10 @@ install:
 	install -d $(TO)/bin $(TO)/lib/systemd/system $(DOC)/examples $(MAN)/man1 $(MAN)/man8 \
 		$(TO)/share/bash-completion/completions
 	install -m 755 build/release/pgbaton build/release/pgbaton-guard build/release/pgbatonctl $(TO)/bin
-	sed 's|/usr/local/|$(PREFIX)/|' conf/pgbaton.service >$(TO)/lib/systemd/system/pgbaton.service
+	for unit in $(notdir $(wildcard conf/pgbaton*.service conf/pgbaton*.timer)); do \
+		sed 's|/usr/local/|$(PREFIX)/|' conf/$$unit >$(TO)/lib/systemd/system/$$unit || exit; done
+	install -d $(TO)/lib/systemd/system/multi-user.target.wants
+	ln -sf ../pgbaton-backup-clean.service $(TO)/lib/systemd/system/multi-user.target.wants
 	install -m 644 LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md $(DOC)
 	for page in $$(find docs -name '*.md' -o -name '*.png'); do install -D -m 644 $$page $(DOC)/$$page || exit; done
 	for file in $$(find deploy/ansible -type f); do install -D -m 644 $$file $(DOC)/$$file || exit; done

@@ -630,6 +630,22 @@ static json_t *make_windows(const struct pg_windows *windows)
     return list;
 }
 
+static void put_tested(json_t *backup, const struct ha_member_view *tester)
+{
+    json_t *item;
+    char time[WHEN_SIZE];
+
+    if (tester == NULL) {
+        return;
+    }
+    item = new_object();
+    when_print(tester->status.rehearsal.passed_wall_ms / 1000 * 1000, 'T', time);
+    put_text(item, "time", time);
+    put_number(item, "duration_ms", tester->status.rehearsal.took_ms);
+    put_text(item, "member", tester->member.name);
+    put(backup, "tested", item);
+}
+
 static void put_backup(json_t *root, const struct show *show)
 {
     const struct pg_backups *backups = show_backups(show);
@@ -654,6 +670,7 @@ static void put_backup(json_t *root, const struct show *show)
         when_print(backups->verified_wall_ms / 1000 * 1000, 'T', time);
         put_text(item, "verified", time);
     }
+    put_tested(item, show_last_tester(show));
     put_flag(item, "running", backups->is_running);
     put(root, "backup", item);
 }

@@ -143,7 +143,9 @@ static const struct help {
      "Run this on a node. `enable` checks that the node can write to the repository of pgBackRest: "
      "DIR, or else the one in pgbackrest.conf. When it has run on each node, the primary archives "
      "its WAL and makes a backup every day. `list` shows the backups. `now` makes one, on the "
-     "node of the primary. There `verify` reads the whole repository, and fails if a file is damaged or lost.",
+     "node of the primary. There `verify` reads the whole repository, and fails if a file is damaged or lost. "
+     "`test` restores the end of the archive into a scratch directory, reads from each database, and "
+     "removes the copy. With --stanza it also runs on a machine that is no node.",
      {"backup enable /srv/backup --restart", "backup list", "backup now"},
      "--restart restarts PostgreSQL on each member, which ends its sessions. While the repository "
      "cannot be reached, WAL piles up on the disk of the primary."},

@@ -56,7 +56,7 @@ static const struct command_row {
     {OPERATE, "resume", cmd_resume, "switch automatic failover on"},
     {OPERATE, "flush", cmd_flush, "cancel a scheduled restart or switchover"},
 
-    {BACK_UP, "backup", cmd_backup, "turn backups on, list or verify them, or make one"},
+    {BACK_UP, "backup", cmd_backup, "turn backups on, list, verify or test them, or make one"},
     {BACK_UP, "restore", cmd_restore, "point-in-time recovery (PITR), also into a copy"},
     {BACK_UP, "pgbackrest", cmd_pgbackrest, "run pgBackRest with the stanza of the cluster"},
     {BACK_UP, "state", cmd_state, "save the cluster's configuration, or load it"},

@@ -77,10 +77,12 @@ struct daemon {
     struct machine_watch {
         uv_timer_t timer;
         uv_work_t work;
-        bool is_looking; /* The worker thread has the three structs below. */
+        bool is_looking; /* The worker thread has the five fields below. */
         struct machine_places places;
         struct machine found;
         struct findings restores;
+        struct ha_rehearsal rehearsal;
+        uint32_t backups_place;
         uint32_t looks;
         uint32_t glances;  /* Not 0: this look is only for the end of a restore. */
         bool was_reloaded; /* The daemon has read its certificates since the last look began. */
@@ -88,6 +90,7 @@ struct daemon {
         bool daemon_has_read; /* These two are for machine_keep_in_use(). */
         bool server_has_read;
     } machine_watch;
+    struct ha_rehearsal rehearsal;     /* Of the last look that has ended. */
     struct findings findings;          /* What daemon_report() was given. */
     struct surroundings *surroundings; /* NULL while this node waits to join. */
     struct renewal *renewal;           /* NULL: the settings have had no authority. */

@@ -39,7 +39,7 @@ static void on_timer(uv_timer_t *timer)
     struct surroundings *around = timer->data;
     struct daemon *daemon = around->daemon;
     const struct machine *machine = &daemon->machine;
-    struct ha_surroundings found = {.findings = daemon->findings};
+    struct ha_surroundings found = {.findings = daemon->findings, .rehearsal = daemon->rehearsal};
 
     doors_try_members(
         around->doors, engine_ha(daemon->engine),

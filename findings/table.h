@@ -188,6 +188,15 @@ ROW(RESTORE_UNFINISHED, RESTORE, WARNING, 0,
 ROW(RESTORE_KEEPS_DATA, RESTORE, NOTE, 0,
     "a restore has kept earlier data beside its data directory, and they take room",
     "when nobody needs them, run " CTL("restore --done") " there")
+ROW(BACKUP_TEST_FAILED, RESTORE, WARNING, 0,
+    "its restore test of {time} has failed, because {cause}" PRIVATE("{error}"),
+    "see " CTL("check --details") ", repair that, and run " CTL("backup test") " again")
+ROW(BACKUP_TEST_REFUSED, RESTORE, NOTE, 0,
+    "its restore test of {time} has no result, because {cause}" PRIVATE("{error}"),
+    "see " CTL("check --details") ", and run " CTL("backup test") " again")
+ROW(BACKUP_TEST_UNREADABLE, RESTORE, NOTE, 0,
+    "the result of its last restore test cannot be read" PRIVATE("{error}"),
+    "run " CTL("backup test") " there again")
 
 TOPIC(PAUSE, "The pause")
 ROW(STOPPED_IN_PAUSE, PAUSE, WARNING, STATE,

@@ -282,6 +282,8 @@ ROW(HAPROXY_LACKS_NODE, CHECK_HERE, WRONG, 0,
 ROW(HAPROXY_ASKS_NO_ROLE, CHECK_HERE, WARNING, 0,
     "its settings here ask no node whether it is the primary, so writes go to replicas, too",
     "add `option httpchk OPTIONS /primary`, and `check port 8008` to each server")
+ROW(RESTORE_WOULD_REFUSE, CHECK_HERE, NOTE, 0,
+    CTL("restore") " of the whole cluster would refuse on this node: {reason_and_remedy}", "")
 ROW(BACKUP_NOT_ENCRYPTED, CHECK_HERE, WARNING, 0,
     "backups are not encrypted, because pgbackrest.conf has repo1-cipher-pass without "
     "repo1-cipher-type",

@@ -13,7 +13,9 @@
 #include "cli/check/here_postgres_sys.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/node_sys.h"
+#include "cli/kit/recovery/fit_sys.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
@@ -401,6 +403,21 @@ static bool load(struct check *check, struct conf_file *file, const char *path)
     return true;
 }
 
+static void look_at_restore(struct look *look, const struct conf *conf)
+{
+    char data[DIRS_PATH_SIZE];
+    struct err err;
+
+    if (conf->witness || conf->postgresql.data_dir == NULL ||
+        tree_get(look->config, "auto_backup.stanza") == NULL) {
+        return;
+    }
+    dirs_resolve(conf->postgresql.data_dir, data);
+    if (file_exists(DIRS_PATH("%s/PG_VERSION", data)) && fit_foresee(data, &err) != STATUS_OK) {
+        check_find(&look->check, "backups", conf->name, FINDING_RESTORE_WOULD_REFUSE, err.text);
+    }
+}
+
 static void look_at_repository(struct look *look, const struct conf *conf)
 {
     const struct repository repository = {
@@ -458,6 +475,7 @@ static void look_at_all(struct look *look, const char *name)
                                       : find_trusted_view(look->ctl, &file.conf);
 
         look_at_own_name(look, &file.conf);
+        look_at_restore(look, &file.conf);
         look_at_repository(look, &file.conf);
         take_logins_in_effect(&file, look->config);
         for (uint32_t i = 0; i < look->member_count && view != NULL; i++) {

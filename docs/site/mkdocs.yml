@@ -66,6 +66,7 @@ nav:
           - Restore: docs/restore.md
           - A new cluster from backups: docs/from-backup.md
           - docs/backup-check.md
+          - docs/backup-test.md
           - docs/backup-schedule.md
           - docs/backup-replicas.md
           - docs/backup-archive.md

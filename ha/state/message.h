@@ -131,6 +131,14 @@ struct ha_clients {
     uint32_t apis_closed;  /* I get none to its REST API any more. */
 };
 
+/* When `backup test` has last ended on a node in each of its three ways; 0: never. */
+struct ha_rehearsal {
+    uint64_t passed_wall_ms;
+    uint64_t took_ms; /* The restore of that test. */
+    uint64_t failed_wall_ms;
+    uint64_t refused_wall_ms;
+};
+
 struct ha_status {
     uint64_t start_id;
     uint64_t start_wall_ms;       /* It only shows which of two starts is the older one. */
@@ -248,6 +256,7 @@ struct ha_status {
     struct pg_unmade_slots unmade_slots;     /* The same. */
     struct pg_position unarchived;           /* The same. */
     struct pg_backups backups;               /* Of each node, as in struct pg_facts. */
+    struct ha_rehearsal rehearsal;           /* Of each node. */
     bool slots_wait;                         /* It wants to restart for copies of logical slots. */
     bool slots_unready;                      /* A failover to it would lose a logical slot. */
     bool stream_refused; /* It streams, but could not log in for a new stream. */

@@ -101,6 +101,20 @@ static void test_a_replica_that_does_not_find_the_last_backup_is_named(void **st
     expect(2, "", VERDICT_OK);
 }
 
+static void test_a_failed_restore_test_warns_until_a_later_one_passes_anywhere(void **state)
+{
+    (void)state;
+    around(2)->rehearsal = (struct ha_rehearsal){.failed_wall_ms = 2000, .refused_wall_ms = 4000};
+    findings_add(&around(2)->findings, FINDING_BACKUP_TEST_FAILED, "then", "cause", "error");
+    findings_add(&around(2)->findings, FINDING_BACKUP_TEST_REFUSED, "then", "cause", "error");
+    around(1)->rehearsal.passed_wall_ms = 1000;
+    expect(2, "backup_test_failed backup_test_refused", VERDICT_WARNING);
+    around(1)->rehearsal.passed_wall_ms = 3000;
+    expect(2, "backup_test_refused", VERDICT_OK);
+    around(1)->rehearsal.passed_wall_ms = 5000;
+    expect(2, "", VERDICT_OK);
+}
+
 static void test_a_missing_or_other_vip_is_named(void **state)
 {
     (void)state;
@@ -437,6 +451,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_replica_that_does_not_find_the_last_backup_is_named),
+        TEST(test_a_failed_restore_test_warns_until_a_later_one_passes_anywhere),
         TEST(test_a_missing_or_other_vip_is_named),
         TEST(test_another_site_and_a_replica_that_never_leads_need_no_vip),
         TEST(test_a_flaw_decides_among_equals),
