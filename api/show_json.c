@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "base/when.h"
 #include "conf/size_sys.h"
+#include "findings/altered.h"
 #include "findings/render.h"
 
 /* Putting values. What cannot be had for want of memory ends the process. */
@@ -422,6 +423,21 @@ static void put_last_suspension(
     }
 }
 
+static void put_altered(json_t *item, const char *list)
+{
+    json_t *names = json_array();
+    struct altered one;
+
+    while (altered_next(&list, &one) && !text_equal(one.name, ALTERED_REST)) {
+        (void)json_array_append_new(names, json_string(one.name));
+    }
+    if (json_array_size(names) == 0) {
+        json_decref(names);
+        return;
+    }
+    put(item, "alter_system", names);
+}
+
 static json_t *make_member(const struct show *show, const struct ha_member_view *member)
 {
     const struct ha_status *status = &member->status;
@@ -445,6 +461,7 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     put_object_text(item, "pending_restart_reason", status->pending_restart_reason);
     put_scheduled_restart(item, member);
     put_object_text(item, "tags", status->tags);
+    put_altered(item, status->clients.altered);
     put_if(item, "has_failover_slots", status->has_failover_slots);
     if (!member->leader && status->upstream != 0) {
         put_upstream(item, show->view, status->upstream);

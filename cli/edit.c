@@ -7,7 +7,9 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "cli/member.h"
 #include "cli/output/visible.h"
+#include "cli/told.h"
 #include "conf/conf.h"
 #include "conf/pgparams.h"
 #include "findings/accept.h"
@@ -233,6 +235,50 @@ void edit_tell_overruled(const struct node *patch, const struct node *own, struc
          at != NULL && own_parameters != NULL; at = at->next) {
         if (!pgparams_is_shared(at->key)) {
             tell_if_overruled(at, tree_child_nocase(own_parameters, at->key), out);
+        }
+    }
+}
+
+bool edit_is_altered(const struct node *member, const char *name)
+{
+    for (const struct node *at = member_first(member, "alter_system"); at != NULL; at = at->next) {
+        if (node_text(at) != NULL && text_equal_nocase(node_text(at), name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void edit_tell_altered(const struct node *patch, const struct node *cluster, struct text *out)
+{
+    const struct node *parameters = tree_get(patch, "postgresql.parameters");
+
+    if (parameters == NULL || parameters->kind != NODE_MAP) {
+        return;
+    }
+    for (const struct node *one = parameters->first; one != NULL; one = one->next) {
+        for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
+            if (edit_is_altered(at, one->key)) {
+                text_addf(
+                    out,
+                    "Warning: ALTER SYSTEM overrides %s on %s. Run `ALTER SYSTEM RESET %s` and "
+                    "`SELECT pg_reload_conf()` there\n",
+                    one->key, member_field(at, "name"), one->key);
+            }
+        }
+    }
+}
+
+void edit_tell_edited_hba(const struct node *cluster, struct text *out)
+{
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
+        if (told_has(cluster, at, FINDING_HBA_EDITED) ||
+            told_has(cluster, at, FINDING_OWN_HBA_EDITED)) {
+            text_addf(
+                out,
+                "The edited pg_hba.conf of %s will be written anew from the settings. A copy stays "
+                "in its raft.data_dir\n",
+                member_field(at, "name"));
         }
     }
 }

@@ -42,6 +42,15 @@ bool edit_is_compatible(
  */
 void edit_tell_overruled(const struct node *patch, const struct node *own, struct text *out);
 
+/* True if this member of GET /cluster says that ALTER SYSTEM has set the parameter. */
+bool edit_is_altered(const struct node *member, const char *name);
+
+/* Adds a line for each parameter of `patch` that ALTER SYSTEM overrides on a member. */
+void edit_tell_altered(const struct node *patch, const struct node *cluster, struct text *out);
+
+/* Adds a line for each member whose edited pg_hba.conf any change replaces. */
+void edit_tell_edited_hba(const struct node *cluster, struct text *out);
+
 /* Adds a line for each warning that is new in `wanted`, such as of a value that is too low. */
 void edit_tell_warnings(
     struct tree *tree, const struct node *before, const struct node *wanted, struct text *out);

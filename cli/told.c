@@ -124,12 +124,35 @@ void told_add_lines(const struct node *cluster, const struct node *member, struc
     }
 }
 
+static bool is_unlike(const struct node *item)
+{
+    const enum finding_code code = finding_code_of(member_field(item, "code"));
+
+    return code == FINDING_POSTGRESQL_UPDATE_PENDING || code == FINDING_PARAMETER_DIFFERS ||
+           code == FINDING_MORE_PARAMETERS_DIFFER || finding_topic_of(code) == TOPIC_BY_HAND;
+}
+
+void told_add_unlike(const struct node *cluster, struct text *out)
+{
+    char sentence[FINDING_SENTENCE_SIZE];
+    struct finding one;
+
+    for (const struct node *at = member_first(cluster, "findings"); at != NULL; at = at->next) {
+        if (is_unlike(at) && !member_flag(at, "accepted")) {
+            read_item(at, &one);
+            text_addf(
+                out, " Note: %s: %s [%s]\n", member_field(at, "member"),
+                finding_sentence(&one, sentence, sizeof sentence), one.name);
+        }
+    }
+}
+
 /* `name` is NULL for the notes of all. */
 static bool is_wanted(const struct node *item, const char *name)
 {
     const bool is_note = read_level(member_field(item, "level")) == FINDING_NOTE;
 
-    return name == NULL ? is_note && !member_flag(item, "accepted")
+    return name == NULL ? is_note && !member_flag(item, "accepted") && !is_unlike(item)
                         : !is_note && text_equal(member_field(item, "member"), name);
 }
 

@@ -30,8 +30,13 @@ void told_add_lines(const struct node *cluster, const struct node *member, struc
 /* Adds " [code, code]" for the findings that make the `problem` of the cluster, or nothing. */
 void told_add_codes(const struct node *cluster, struct text *out);
 
-/* Adds a line with the codes of all notes that nobody has accepted, or nothing. */
+/* Adds a line with the codes of the notes that nobody has accepted, except for those of
+ * told_add_unlike(); or nothing. */
 void told_add_notes(const struct node *cluster, struct text *out);
+
+/* Adds a line for each note that says what a change of the primary would alter or undo, unless it
+ * is accepted. */
+void told_add_unlike(const struct node *cluster, struct text *out);
 
 /* True if the member has this finding. */
 bool told_has(const struct node *cluster, const struct node *member, enum finding_code code);

@@ -268,6 +268,7 @@ void ha_apply(struct ha *ha, uint64_t index, uint64_t term, const struct command
         ha->leader.regranted_ms = ha->now_ms;
     }
     if (ha->cluster.config_version != old_config) {
+        ha->log.config_ms = old_config == 0 ? 0 : ha->now_ms;
         ha->config_dirty = true;
         ha->reload_wanted = true;
     }

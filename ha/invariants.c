@@ -265,6 +265,8 @@ static void check_times(const struct ha *ha)
         ha->supply.copied_ms,
         ha->slot_restart.wish_ms,
         ha->slot_restart.last_ms,
+        ha->update_restart.wish_ms,
+        ha->update_restart.last_ms,
         ha->cascade.lost_ms,
         ha->cascade.starved_ms,
         ha->cascade.left_ms,

@@ -150,6 +150,9 @@ struct pg_unmade_slots {
 #define PG_VIP_SIZE   192
 #define PG_ACCESS_MAX 64
 
+#define PG_ALTERED_SIZE        1024
+#define PG_OWN_PARAMETERS_SIZE 500
+
 #define PG_SLOT_TOLD_BYTES (UINT64_C(32) << 20) /* A slot that keeps less harms no disk. */
 
 /* Something of which clients use much, and who has the largest part in it. */
@@ -183,6 +186,11 @@ struct pg_clients {
         uint32_t crc;      /* Of what the line says. The last one stands for all that follow. */
         uint32_t host_crc; /* Of its address or host name. */
     } access[PG_ACCESS_MAX];
+    /* A checksum of the cluster's pg_hba as it was when that file was written; 0: not known. */
+    uint32_t access_source;
+    char altered[PG_ALTERED_SIZE]; /* See findings/altered.h. */
+    /* The parameters that are set for this node or for a role, with a blank around each name. */
+    char own_parameters[PG_OWN_PARAMETERS_SIZE];
     char failed_callback[16]; /* "on_start", if the last callback has failed; else "". */
     int callback_exit_code;
     bool lacks_writes;      /* No client has committed a write lately. */
@@ -339,6 +347,9 @@ struct pg_facts {
      * acknowledged without a standby; 0: none. */
     uint64_t bypassed_lsn;
     uint32_t server_version; /* 150018 */
+    /* Another minor version that the next start would run; 0: there is none. */
+    uint32_t installed_version;
+    bool cannot_load_receiver; /* That version's WAL receiver does not fit this standby. */
     uint64_t postmaster_start_wall_ms;
     /* When somebody last started an old copy of this primary on the same timeline; 0: never. */
     uint64_t old_copy_wall_ms;

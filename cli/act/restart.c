@@ -18,6 +18,7 @@
 #define QUESTION_SIZE 2048
 #define LOOK_MS       1000
 #define QUIET_LOOKS   2
+#define UPDATE_MS     30000 /* A daemon finds out in this time that its replica needs a restart. */
 
 /* Members that need no restart are left out now; a scheduled one looks again when it is due. */
 static void keep_pending(struct selection *selection)
@@ -292,12 +293,67 @@ static int wait_for_pending(struct ctl *ctl, struct node **cluster)
     return CTL_OK;
 }
 
+static bool lacks_stream(const struct node *member)
+{
+    return member_has_role(member, "replica") &&
+           !text_equal(member_field(member, "state"), "streaming");
+}
+
+static bool is_held_up_by_update(const struct node *cluster)
+{
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
+        if (lacks_stream(at) && told_has(cluster, at, FINDING_POSTGRESQL_UPDATE_PENDING)) {
+            return true;
+        }
+    }
+    return told_anywhere(cluster, FINDING_RESTARTS_FOR_UPDATE);
+}
+
+static bool can_switch_over(const struct node *cluster)
+{
+    bool has_candidate = false;
+
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
+        if (lacks_stream(at)) {
+            return false;
+        }
+        has_candidate |= member_has_role(at, "replica") && member_why_no_candidate(at)[0] == '\0';
+    }
+    return has_candidate;
+}
+
+/* The daemons restart such replicas in turns, and a restart from here could stop two at once. If
+ * that does not help, the rolling restart names the replica and refuses. */
+static int wait_for_updated(struct ctl *ctl, struct node **cluster)
+{
+    struct await await = await_begin(ctl, UPDATE_MS, LOOK_MS);
+
+    if (member_flag(*cluster, "pause") || !is_held_up_by_update(*cluster)) {
+        return CTL_OK;
+    }
+    (void)printf("Waiting for replicas that do not stream since the update of PostgreSQL\n");
+    while (!can_switch_over(*cluster) && await_more(&await)) {
+        struct err err;
+
+        if (ctl_get(ctl, "/cluster", cluster, NULL, &err) != STATUS_OK) {
+            return ctl_fail(&err);
+        }
+        if (told_anywhere(*cluster, FINDING_RESTARTS_FOR_UPDATE)) {
+            await_extend(&await);
+        }
+    }
+    return await.is_interrupted ? CTL_FAILED : CTL_OK;
+}
+
 int restart_run(struct ctl *ctl, struct select_arguments arguments, struct restart *restart)
 {
     struct node *cluster = NULL;
     struct selection selection;
     int status = select_ask_cluster(ctl, &arguments, &cluster);
 
+    if (status == CTL_OK && restart->switches_over) {
+        status = wait_for_updated(ctl, &cluster);
+    }
     if (status == CTL_OK && restart->pending) {
         status = wait_for_pending(ctl, &cluster);
     }

@@ -16,6 +16,7 @@
 #include "cli/schedule.h"
 #include "cli/select.h"
 #include "cli/switching_sys.h"
+#include "cli/told.h"
 #include "cli/zone_sys.h"
 
 #define QUESTION_SIZE 2048
@@ -445,6 +446,10 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
     }
     text_add(&ctl->text, "Current cluster topology\n");
     status = show_members(ctl, cluster, ROWS_PRETTY, false);
+    if (status == CTL_OK && !prompt_is_terminal()) { /* At a terminal the footer has them. */
+        told_add_unlike(cluster, &ctl->text);
+        status = ctl_print(ctl);
+    }
     status = status != CTL_OK ? status : prepare(ctl, change, cluster);
     if (status == CTL_OK) {
         status = change->without_quorum ? era_fail_over(ctl, change->candidate, &change->options)

@@ -195,13 +195,15 @@ void check_installed(
     const unsigned running_minor = (unsigned)(running % 10000);
     unsigned major = 0;
     unsigned minor = 0;
+    char command[FINDING_REMEDY_SIZE];
 
+    text_print(command, sizeof command, "restart --switchover %s", scope);
     /* NOLINTNEXTLINE(cert-err34-c): PostgreSQL writes these numbers. */
     if (sscanf(installed, "postgres (PostgreSQL) %u.%u", &major, &minor) == 2 &&
         major == running / 10000 && minor > running_minor) {
         check_find(
             check, "PostgreSQL", "", FINDING_POSTGRESQL_UPDATE_PENDING, finding_number(major),
-            finding_number(running_minor), finding_number(minor), scope);
+            finding_number(running_minor), finding_number(minor), command);
     }
 }
 

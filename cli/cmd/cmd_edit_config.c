@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "cli/cmd.h"
 #include "cli/cmd/config.h"
+#include "cli/cmd/take.h"
 #include "cli/edit.h"
 #include "cli/editor_sys.h"
 #include "cli/kit/cluster.h"
@@ -38,6 +39,7 @@ struct change {
     bool force;
     struct options_list settings;   /* -s */
     struct options_list parameters; /* -p */
+    struct options_list taken;      /* --take */
     const char *apply;
     const char *replace;
     struct node *wanted; /* The whole configuration; NULL: the others say what is wanted. */
@@ -327,13 +329,19 @@ static bool is_stdin(const char *path)
     return path != NULL && text_equal(path, "-");
 }
 
-static void tell_effects(struct ctl *ctl, const struct edited *edited, const struct node *wanted)
+static void tell_effects(
+    struct ctl *ctl, const struct change *change, const struct edited *edited,
+    const struct node *wanted)
 {
     const struct node *difference = edit_difference(&ctl->tree, edited->config, wanted);
 
     tell_ttl(edited, wanted);
     restarts_tell(edited->config, wanted, edited->cluster, &ctl->text);
     edit_tell_overruled(difference, ctl->settings.postgresql, &ctl->text);
+    if (change->taken.count == 0) {
+        edit_tell_altered(difference, edited->cluster, &ctl->text);
+    }
+    edit_tell_edited_hba(edited->cluster, &ctl->text);
     edit_tell_warnings(&ctl->tree, edited->config, wanted, &ctl->text);
 }
 
@@ -352,7 +360,7 @@ static enum outcome change_to(
         if (show_difference(ctl, edited->before, wanted) != CTL_OK) {
             return OUTCOME_ENDED;
         }
-        tell_effects(ctl, edited, wanted);
+        tell_effects(ctl, change, edited, wanted);
         if (ctl_print(ctl) != CTL_OK) {
             return OUTCOME_ENDED;
         }
@@ -395,7 +403,8 @@ static int edit_by_options(
     if (wanted == NULL) {
         return ctl_error("out of memory");
     }
-    if (make_wanted(ctl, change, &wanted) != CTL_OK) {
+    if (make_wanted(ctl, change, &wanted) != CTL_OK ||
+        take_read(ctl, edited->cluster, &change->taken, wanted) != CTL_OK) {
         return CTL_FAILED;
     }
     outcome = change_to(ctl, change, edited, wanted, &wrong);
@@ -403,7 +412,15 @@ static int edit_by_options(
         advise_parameters(ctl, &change->settings, &wrong);
         return ctl_error("%s", why);
     }
-    return outcome == OUTCOME_DONE ? CTL_OK : CTL_FAILED;
+    if (outcome != OUTCOME_DONE) {
+        return CTL_FAILED;
+    }
+    /* Without a difference nobody was asked yet. */
+    if (change->taken.count > 0 && !change->force && tree_equal(edited->config, wanted) &&
+        !prompt_confirm("Go on?")) {
+        return CTL_FAILED;
+    }
+    return take_finish(ctl, edited->cluster, &change->taken, wanted);
 }
 
 /* The text without our own comment on top of it. */
@@ -525,7 +542,7 @@ static int edit(struct ctl *ctl, const struct change *change, const struct node 
 {
     const bool by_hand = change->wanted == NULL && change->apply == NULL &&
                          change->replace == NULL && change->settings.count == 0 &&
-                         change->parameters.count == 0;
+                         change->parameters.count == 0 && change->taken.count == 0;
     char *before = malloc(YAML_BYTES);
     struct node *config = NULL;
     char etag[CLIENT_ETAG_SIZE];
@@ -583,6 +600,9 @@ int cmd_edit_config(struct ctl *ctl, int argc, char **argv)
             "apply", 0, &change.apply, "FILE", "change what this file names; - is standard input"),
         OPTION_VALUE(
             "replace", 0, &change.replace, "FILE", "replace the whole configuration by this file"),
+        OPTION_LIST(
+            "take", 0, &change.taken, "MEMBER:NAME",
+            "take over a parameter of ALTER SYSTEM, or the edited pg_hba, from this member"),
         OPTION_FLAG("force", 0, &change.force, "do not ask whether this is meant"),
     };
     struct node *cluster = NULL;
@@ -594,6 +614,11 @@ int cmd_edit_config(struct ctl *ctl, int argc, char **argv)
     }
     if (!call.ok || call.count > 1 || (change.apply != NULL && change.replace != NULL)) {
         return ctl_call_usage(&call, usage);
+    }
+    if (change.taken.count > 0 && (change.apply != NULL || change.replace != NULL ||
+                                   change.settings.count > 0 || change.parameters.count > 0)) {
+        (void)ctl_error("--take cannot be used with other changes; make them one after the other");
+        return CTL_USAGE;
     }
     if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);

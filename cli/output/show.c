@@ -86,6 +86,7 @@ static void add_footer(struct ctl *ctl, const struct node *cluster)
     /* `list | grep n1` shall find only the row of n1 while all is well. */
     rows_footer(cluster, prompt_is_terminal() || !outlook_is_usual(cluster), &ctl->text);
     if (prompt_is_terminal()) {
+        told_add_unlike(cluster, &ctl->text);
         told_add_notes(cluster, &ctl->text);
     }
     footer = tree_text(&ctl->tree, &ctl->text.data[table_length]);

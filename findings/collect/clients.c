@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "findings/collect/collect.h"
 #include "ha/ha_impl.h"
+#include "ha/member/member.h"
 
 /* A slot without a reader is named if it keeps a tenth of the disk, or more than is free there. */
 #define SLOT_PARTS     10
@@ -133,6 +134,11 @@ void collect_for_peers(const struct ha *ha, const struct findings *own, struct h
     text_copy_cut(clients->vip, sizeof clients->vip, found->vip);
     text_copy_cut(clients->vip_here, sizeof clients->vip_here, found->vip_here);
     tell_access(ha, clients);
+    clients->access_source = found->access_source;
+    text_copy_cut(clients->altered, sizeof clients->altered, found->altered);
+    text_copy_cut(clients->own_parameters, sizeof clients->own_parameters, found->own_parameters);
+    clients->installed_version = ha->facts.installed_version;
+    clients->update_turn = update_turn(ha);
     clients->libraries_sum = found->libraries_sum;
     for (uint32_t i = 0; i < PG_CRASH_LOOP; i++) {
         clients->crashes +=

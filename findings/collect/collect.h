@@ -44,7 +44,7 @@ void collect_member(
 void collect_failover(
     const struct ha *ha, const struct ha_member_view *member, struct findings *found);
 
-/* peers.c: the ports that the other nodes find closed, and the settings that differ. */
+/* peers.c: the ports that the other nodes find closed, and what collect_alike() finds. */
 void collect_peers(
     const struct ha *ha, const struct ha_member_view *member, struct findings *found);
 
@@ -53,6 +53,19 @@ void collect_peers(
 bool peers_find_flawed(const struct ha *ha, uint64_t node, const struct ha_status *status);
 /* True if its PostgreSQL runs, and no other node can connect to it. */
 bool peers_find_closed(const struct ha *ha, uint64_t node, const struct ha_status *status);
+
+/* alike.c: how this member differs from the primary, or the primary from the candidates. */
+void collect_alike(
+    const struct ha *ha, const struct ha_member_view *member, struct findings *found);
+
+enum alike_rank {
+    ALIKE_SAME,
+    ALIKE_DIFFERS,   /* Among equal candidates it comes last. */
+    ALIKE_KEEPS_OUT, /* As the primary it would keep clients out. */
+};
+
+/* The worst difference from the last primary. It reads no list of findings either. */
+enum alike_rank alike_rank(const struct ha *ha, const struct ha_status *status);
 
 /* cluster.c: why no node is primary, or that another cluster may have one too. */
 void collect_cluster(const struct ha *ha, uint64_t now_ms, struct findings *found);

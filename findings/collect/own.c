@@ -115,6 +115,11 @@ static void collect_replication(const struct ha *ha, struct findings *found)
     if (copies_is_restarting(ha)) {
         findings_add(found, FINDING_RESTARTS_FOR_SLOTS);
     }
+    if (update_turn(ha) == HA_UPDATE_RESTARTS) {
+        findings_add(found, FINDING_RESTARTS_FOR_UPDATE);
+    } else if (facts->cannot_load_receiver && facts->in_recovery && !pg_is_streaming(facts)) {
+        findings_add(found, FINDING_RECEIVER_NOT_LOADED, ha->settings.member.name);
+    }
     if (stall_holds_replay_for_long(ha)) {
         findings_add(found, FINDING_REPLAY_STANDS);
     }

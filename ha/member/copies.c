@@ -34,7 +34,7 @@ void copies_tick(struct ha *ha)
 }
 
 /* Replicas that can take over go first. */
-static bool goes_first(const struct ha *ha, const struct ha_status *other)
+bool copies_goes_first(const struct ha *ha, const struct ha_status *other)
 {
     return other->nofailover != ha->settings.nofailover ? !other->nofailover
                                                         : other->member.id < ha->self;
@@ -80,7 +80,7 @@ static bool is_another_first(const struct ha *ha)
                                 id != cluster_grantee(&ha->cluster);
 
         if (is_replica &&
-            ((status->slots_wait && goes_first(ha, status) && !stands_back(ha, status)) ||
+            ((status->slots_wait && copies_goes_first(ha, status) && !stands_back(ha, status)) ||
              (is_missed(ha, status) && is_patient))) {
             return true;
         }

@@ -183,6 +183,16 @@ void copies_tick(struct ha *ha);
 MUST_CHECK bool copies_begin_restart(struct ha *ha);
 /* True from then until it streams again, unless that fails or takes long. Its status says so. */
 bool copies_is_restarting(const struct ha *ha);
+/* True if `other` restarts before this replica when both want to. */
+bool copies_goes_first(const struct ha *ha, const struct ha_status *other);
+
+/* --- update.c --- */
+
+void update_tick(struct ha *ha);
+/* True if this replica has to restart now, because it cannot load its WAL receiver. */
+MUST_CHECK bool update_begin_restart(struct ha *ha);
+/* What its status says of that restart. */
+enum ha_update_turn update_turn(const struct ha *ha);
 
 /* --- hold.c --- */
 

@@ -725,6 +725,7 @@ void postgres_tick(struct ha *ha)
     damage_tick(ha);
     supply_tick(ha);
     copies_tick(ha);
+    update_tick(ha);
     cascade_tick(ha);
     plan(ha);
     if (ha->leaving) {

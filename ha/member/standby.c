@@ -450,6 +450,11 @@ static void follow(struct ha *ha)
         action_stop_server(ha, PG_STOP_FAST, facts->why_unfit);
         return;
     }
+    if (facts->run == PG_RUN_UP && update_begin_restart(ha)) {
+        action_stop_server(
+            ha, PG_STOP_FAST, "it needs a restart to load its WAL receiver after a minor update");
+        return;
+    }
     if (facts->run == PG_RUN_UP && copies_begin_restart(ha)) {
         action_stop_server(
             ha, PG_STOP_FAST, "it needs a restart to load its copies of logical slots");

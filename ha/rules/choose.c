@@ -168,6 +168,9 @@ static bool is_preferred(
     if (a->flawed != b->flawed) {
         return b->flawed;
     }
+    if (a->is_unlike != b->is_unlike) {
+        return b->is_unlike;
+    }
     if (a->replays_long && a->replay_ms != b->replay_ms) {
         return a->replay_ms < b->replay_ms;
     }

@@ -109,6 +109,13 @@ struct ha_restart {
     uint64_t timeout_ms;     /* How long the start may take; 0: as configured. */
 };
 
+/* See ha/member/update.c. The numbers are on the wire. */
+enum ha_update_turn {
+    HA_UPDATE_NONE,
+    HA_UPDATE_WAITS,
+    HA_UPDATE_RESTARTS,
+};
+
 /* What clients meet at a node; see findings/collect/peers.c. Up to 0.2.0 all of it is zero. */
 struct ha_clients {
     /* Decisions read these two, and never the findings, which may be left out or unknown. */
@@ -125,6 +132,11 @@ struct ha_clients {
     char libc[35];       /* "glibc 2.36"; "": an older version, which tells neither of these two. */
     char tls_names[256]; /* With ", " between them; "*": it issues no certificate, or has too many.
                           */
+    uint32_t access_source; /* These three are as in struct pg_clients. */
+    char altered[PG_ALTERED_SIZE];
+    char own_parameters[PG_OWN_PARAMETERS_SIZE];
+    uint32_t installed_version; /* As in struct pg_facts. */
+    uint32_t update_turn;       /* enum ha_update_turn */
     /* A bit for each place in the member table. */
     uint32_t ports_open;   /* I get a connection to the port of its PostgreSQL. */
     uint32_t ports_closed; /* I get none, although it says that its PostgreSQL runs. */

@@ -191,6 +191,11 @@
     X(LATER, TEXT, "vip.here", clients.vip_here)                                          \
     X(LATER, UINT, "access", clients.access_sum)                                          \
     X(LATER, UINT, "access.count", clients.access_count)                                  \
+    X(LATER, UINT, "access.source", clients.access_source)                                \
+    X(LATER, TEXT, "altered", clients.altered)                                            \
+    X(LATER, TEXT, "own_parameters", clients.own_parameters)                              \
+    X(LATER, UINT, "update.version", clients.installed_version)                           \
+    X(AT_ONCE, UINT, "update.turn", clients.update_turn)                                  \
     X(LATER, UINT, "libraries", clients.libraries_sum)                                    \
     X(LATER, UINT, "crashes", clients.crashes)                                            \
     X(LATER, BOOL, "no_writes", clients.lacks_writes)                                     \

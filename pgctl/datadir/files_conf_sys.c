@@ -16,8 +16,10 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "conf/hba.h"
+#include "conf/hba_file.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/hba_edits_sys.h"
 #include "pgctl/datadir/hba_inherit_sys.h"
 #include "pgctl/format/opts.h"
 #include "pgctl/format/owned.h"
@@ -28,11 +30,6 @@
 #define AUTO_BACKUP      AUTO_CONF ".backup"
 #define AUTO_REFUSED     AUTO_CONF ".refused"
 #define CLOSED_TEXT      SETTINGS_CLOSED_LINE " # pgbaton is starting this server, nobody else can now\n"
-
-/* The daemon finds the line below it by this text. */
-#define LET_IN_MARK                                                                            \
-    "# PostgreSQL refused pgbaton, so the next line lets it in. Delete these lines when the\n" \
-    "# login of postgresql.authentication.superuser works without them.\n"
 
 #define FLAT_BACKUP "postgresql.flat.conf.backup" /* See write_flat_copy(). */
 
@@ -816,10 +813,10 @@ static enum status make_config_dir(const struct files *files, struct err *err)
 /* What follows the line that lets the daemon in, and the comment above it. */
 static const char *after_let_in(const char *text)
 {
-    if (!text_starts_with(text, LET_IN_MARK)) {
+    if (!text_starts_with(text, HBA_LET_IN_MARK)) {
         return text;
     }
-    text += strlen(LET_IN_MARK);
+    text += strlen(HBA_LET_IN_MARK);
     text += strcspn(text, "\n");
     return *text == '\n' ? &text[1] : text;
 }
@@ -906,6 +903,18 @@ enum status files_write_dynamic_copy(const struct files *files, const char *json
     return status;
 }
 
+/* A copy that fails must not hold up a failover. */
+static void keep_edited_hba(const struct files *files, const struct files_settings *settings)
+{
+    struct err err;
+
+    if (settings->hba != NULL && settings->hba_edit != NULL &&
+        hba_edits_keep(files, settings->hba, settings->hba_edit, &err) != STATUS_OK) {
+        log_error("pg_hba.conf is written anew without a copy of the old one: %s", err.text);
+        settings->hba_edit->is_found = false;
+    }
+}
+
 enum status files_write_settings(
     const struct files *files, const struct files_settings *settings, struct err *err)
 {
@@ -917,6 +926,7 @@ enum status files_write_settings(
     if (status != STATUS_OK) {
         return status;
     }
+    keep_edited_hba(files, settings);
     files_act_begin(files);
     status = make_config_dir(files, err);
     if (status == STATUS_OK) {
@@ -1148,7 +1158,7 @@ enum status files_let_in(
     struct text head;
 
     text_init(&head, own, sizeof own);
-    text_addf(&head, LET_IN_MARK "%s\n", line);
+    text_addf(&head, HBA_LET_IN_MARK "%s\n", line);
     if (text_overflowed(&head)) {
         return ERR(err, FULL, "the line for \"%s\" is too long", name);
     }

@@ -8,13 +8,9 @@
 #include "base/bytes.h"
 #include "base/file_sys.h"
 #include "base/hosts_sys.h"
+#include "conf/hba_file.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/format/settings.h"
-
-/* By these two the line can be put back: the first stands before it, the second behind each line
- * that takes its place. */
-#define ORIGINAL_MARK "# While the name server does not answer, addresses replace this line: "
-#define ADDRESS_MARK  " # The last address of the name above."
 
 #define FILE_BYTES ((size_t)1 << 20)
 
@@ -77,12 +73,12 @@ static void add_line(const char *line, struct text *out)
         text_addf(out, "%s\n", line);
         return;
     }
-    text_addf(out, ORIGINAL_MARK "%s\n", line);
+    text_addf(out, HBA_ORIGINAL_MARK "%s\n", line);
     for (uint32_t i = 0; i < stale.found.count; i++) {
         const char *address = stale.found.addresses[i];
 
         text_addf(
-            out, "%.*s%s/%s%s" ADDRESS_MARK "\n", stale.head_bytes, line, address,
+            out, "%.*s%s/%s%s" HBA_ADDRESS_MARK "\n", stale.head_bytes, line, address,
             strchr(address, ':') == NULL ? "32" : "128", stale.tail);
     }
 }
@@ -121,9 +117,9 @@ static void renew_lines(char *old, struct text *out)
 
         next = *end == '\0' ? end : &end[1];
         *end = '\0';
-        if (text_starts_with(line, ORIGINAL_MARK)) {
-            add_line(&line[strlen(ORIGINAL_MARK)], out);
-        } else if (!text_ends_with(line, ADDRESS_MARK)) {
+        if (text_starts_with(line, HBA_ORIGINAL_MARK)) {
+            add_line(&line[strlen(HBA_ORIGINAL_MARK)], out);
+        } else if (!text_ends_with(line, HBA_ADDRESS_MARK)) {
             add_line(line, out);
         }
     }

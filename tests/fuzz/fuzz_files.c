@@ -9,6 +9,8 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "conf/hba.h"
+#include "conf/hba_file.h"
+#include "findings/altered.h"
 #include "pgctl/format/history.h"
 #include "pgctl/format/opts.h"
 #include "pgctl/format/settings.h"
@@ -88,6 +90,20 @@ static void read_settings(const char *text, size_t size)
     free(second);
 }
 
+static void read_edits(const char *text)
+{
+    struct hba_file_rule rule;
+    struct altered one;
+
+    (void)hba_file_judge(text);
+    for (const char *at = text; hba_file_next(&at, &rule);) {
+        ASSERT(rule.length > 0 && memchr(rule.bytes, '\n', rule.length) == NULL);
+    }
+    for (const char *at = text; altered_next(&at, &one);) {
+        ASSERT(one.name[0] != '\0' && strlen(one.digest) == sizeof one.digest - 1);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = malloc(size + 1);
@@ -98,6 +114,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     read_histories(text, size);
     read_wal(text, data, size);
     read_opts(text);
+    read_edits(text);
     read_settings(text, size);
     (void)hba_ask_file(text, "replicator", "10.0.0.2");
     (void)hba_ask_file(text, "replicator", "fd00::2");

@@ -1,4 +1,5 @@
 /* The verdict from the side of the clients, and the one choice that depends on it. */
+#include "findings/altered.h"
 #include "tests/lib/ha_lab.h"
 
 #include <string.h>
@@ -431,6 +432,99 @@ static void test_another_c_library_and_a_missing_name_are_notes(void **state)
     assert_true(findings_find(&view.findings, FINDING_C_LIBRARIES_DIFFER, NULL));
 }
 
+static void test_another_c_library_comes_last_among_equals(void **state)
+{
+    (void)state;
+    *around(1) = *around(3) = (struct ha_surroundings){.libc = "glibc 2.36"};
+    expect(2, "", VERDICT_OK);
+    assert_int_equal(view.forecast.successor, 2); /* An older version does not tell its library. */
+    *around(2) = (struct ha_surroundings){.libc = "glibc 2.41"};
+    expect(2, "", VERDICT_OK);
+    assert_int_equal(view.forecast.successor, 3);
+    lab_power_off(lab, 1);
+    lab_until(lab, another_serves, 20000);
+    assert_int_equal(lab_primary(lab), 3);
+}
+
+static void test_a_flaw_counts_more_than_another_c_library(void **state)
+{
+    (void)state;
+    *around(1) = *around(2) = (struct ha_surroundings){.libc = "glibc 2.36"};
+    *around(3) = (struct ha_surroundings){.libc = "glibc 2.41"};
+    findings_add(reported(2), FINDING_LOCALE_MISSING, "");
+    expect(3, "", VERDICT_WARNING);
+    assert_int_equal(view.forecast.successor, 3);
+    assert_false(view.verdict.successor_is_flawed);
+}
+
+static void test_access_lines_are_not_compared_while_a_change_spreads(void **state)
+{
+    (void)state;
+    *clients(1) = (struct pg_clients){.knows_access = true, .access_count = 1, .access_source = 5};
+    *clients(2) = (struct pg_clients){.knows_access = true, .access_source = 3};
+    clients(1)->access[0].crc = 8;
+    expect(2, "", VERDICT_OK);
+    clients(2)->access_source = 5;
+    expect(2, "hba_differs", VERDICT_WARNING);
+}
+
+/* `zone` NULL: ALTER SYSTEM has set nothing. */
+static void alter(uint64_t id, const char *zone, bool has_effect)
+{
+    struct altered_list list;
+
+    altered_begin(&list, clients(id)->altered, PG_ALTERED_SIZE);
+    if (zone != NULL) {
+        altered_add(&list, "timezone", zone, has_effect);
+    }
+    altered_end(&list);
+}
+
+static void test_alter_system_is_named_only_where_it_makes_a_difference(void **state)
+{
+    (void)state;
+    alter(1, "CET", true);
+    expect(1, "", VERDICT_OK); /* The replicas are of an older version. */
+    alter(2, "CET", false);
+    expect(1, "", VERDICT_OK);
+    alter(2, "EET", true);
+    expect(1, "parameter_differs", VERDICT_OK);
+    expect(2, "parameter_differs", VERDICT_OK);
+    alter(2, NULL, false);
+    expect(1, "parameter_differs", VERDICT_OK);
+    expect(2, "", VERDICT_OK);
+    alter(1, "CET", false);
+    expect(1, "", VERDICT_OK);
+    alter(1, "CET", true);
+    text_copy_cut(clients(2)->own_parameters, PG_OWN_PARAMETERS_SIZE, " log_timezone ");
+    expect(1, "parameter_differs", VERDICT_OK);
+    text_copy_cut(clients(2)->own_parameters, PG_OWN_PARAMETERS_SIZE, " geqo timezone ");
+    expect(1, "", VERDICT_OK);
+}
+
+static void alter_many(uint64_t id, const char *last)
+{
+    struct altered_list list;
+
+    altered_begin(&list, clients(id)->altered, PG_ALTERED_SIZE);
+    for (uint32_t i = 0; i < 200; i++) {
+        altered_add(&list, finding_number(i), "on", true);
+    }
+    altered_add(&list, "work_mem", last, true);
+    altered_end(&list);
+    assert_false(text_overflowed(&list.text));
+}
+
+static void test_parameters_that_do_not_fit_are_compared_as_one(void **state)
+{
+    (void)state;
+    alter_many(1, "4MB");
+    alter_many(2, "4MB");
+    expect(1, "", VERDICT_OK);
+    alter_many(2, "8MB");
+    expect(1, "more_parameters_differ", VERDICT_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -459,6 +553,11 @@ int main(void)
         TEST(test_a_replica_that_is_down_is_wrong_but_not_urgent),
         TEST(test_crashes_on_several_nodes_are_one_loop),
         TEST(test_another_c_library_and_a_missing_name_are_notes),
+        TEST(test_another_c_library_comes_last_among_equals),
+        TEST(test_a_flaw_counts_more_than_another_c_library),
+        TEST(test_access_lines_are_not_compared_while_a_change_spreads),
+        TEST(test_alter_system_is_named_only_where_it_makes_a_difference),
+        TEST(test_parameters_that_do_not_fit_are_compared_as_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -536,6 +536,8 @@ static void test_every_field_of_a_message_travels(void **state)
     /* Only their sum travels. */
     memset(in.status.findings.left_out, 0, sizeof in.status.findings.left_out);
     END_TEXT(in.status.clients.libc);
+    END_TEXT(in.status.clients.altered);
+    END_TEXT(in.status.clients.own_parameters);
     END_TEXT(in.status.clients.tls_names);
     END_TEXT(in.status.clients.vip);
     END_TEXT(in.status.clients.vip_here);

@@ -4,6 +4,7 @@
 #ifndef PGBATON_PGCTL_LOCAL_CORE_JOB_UV_H
 #define PGBATON_PGCTL_LOCAL_CORE_JOB_UV_H
 
+#include "pgctl/datadir/hba_edits_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 
 /*
@@ -25,6 +26,8 @@ struct job {
     struct files files;
     uint64_t mount_id; /* Of the last look; see files_check_mount(). */
     struct files_settings settings;
+    struct hba_edit hba_edit; /* These two belong to `settings`; see local_conf_job(). */
+    uint32_t hba_source;
     struct pg_record record;
     char *text; /* Freed with the job. */
     /* It writes the record or the configuration files. This is called first, even for an action

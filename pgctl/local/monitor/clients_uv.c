@@ -32,6 +32,8 @@ struct clients {
     bool is_settled; /* The last answer came, and named the same as the one before. */
     struct pg_use seen[PG_USE_KINDS]; /* The last answer. */
     int64_t access_wall_ms; /* pg_hba.conf was read with the settings of this time; 0: never. */
+    uint32_t hba_source;    /* That of the files when it was asked for. */
+    bool must_ask_again;
     char certificate[FILES_PATH_SIZE];
 };
 LOCAL_STATE(clients);
@@ -174,6 +176,12 @@ static void on_access(void *owner, const struct sql_result *result)
     const struct conf_postgresql *pg = &local->pg;
     struct pg_clients *facts = &local->facts.clients;
 
+    if (local_is_writing_files(local) ||
+        local->clients->hba_source != local->conf_files->hba_source) {
+        local->clients->must_ask_again = true; /* The answer may be of the old or the new file. */
+        return;
+    }
+    facts->access_source = local->clients->hba_source;
     if (result->failure != SQL_FAILURE_NONE) {
         log_debug("the lines of pg_hba.conf are not known: %s", result->text);
     }
@@ -264,10 +272,14 @@ void clients_watch(struct local *local)
 {
     struct clients *clients = local->clients;
     const int64_t conf_wall_ms = local->up.memory.conf_load_wall_ms;
+    const bool is_due = clients->access_wall_ms != conf_wall_ms || clients->must_ask_again ||
+                        clients->hba_source != local->conf_files->hba_source;
 
-    if (clients->access_wall_ms != conf_wall_ms && watch_ask(local, access_query, on_access) &&
+    if (is_due && watch_ask(local, access_query, on_access) &&
         watch_ask(local, certificate_query, on_certificate)) {
         clients->access_wall_ms = conf_wall_ms;
+        clients->hba_source = local->conf_files->hba_source;
+        clients->must_ask_again = false;
         find_unbound(local);
     }
     if (time_since(clock_boot_ms(), clients->asked_ms) >= GAP_MS && may_have_changed(local)) {

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "backup/pgbackrest/shell.h"
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/clock_sys.h"
@@ -19,8 +20,10 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "base/words.h"
+#include "conf/hba_file.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
+#include "pgctl/datadir/hba_edits_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
@@ -1099,6 +1102,32 @@ static void note_wanted(struct local *local, const struct pgparams *pgparams)
     }
 }
 
+/* It is odd, so it is never 0. */
+static uint32_t sum_clusters_hba(const struct local *local)
+{
+    const struct node *lines = tree_child(local->dynamic.postgresql, "pg_hba");
+    uint32_t sum = 0;
+
+    for (const struct node *at = lines == NULL ? NULL : lines->first; at != NULL; at = at->next) {
+        const char *line = or_default(node_text(at), "");
+
+        sum = crc32c(sum, line, strlen(line) + 1);
+    }
+    return sum | 1;
+}
+
+static void note_hba(struct local *local, const struct job *job)
+{
+    local->conf_files->has_generated_hba = job->settings.hba != NULL;
+    local->conf_files->hba_source = job->hba_source;
+    if (job->hba_edit.is_found) {
+        act_log(
+            "settings",
+            "pg_hba.conf had other rules than the settings, and was written anew; %s keeps them",
+            job->hba_edit.copy);
+    }
+}
+
 static void note_written(struct local *local, struct job *job)
 {
     struct conf_files *files = local->conf_files;
@@ -1108,6 +1137,7 @@ static void note_written(struct local *local, struct job *job)
         text_init(&conninfo, files->conninfo, sizeof files->conninfo);
         files->has_written = settings_get(job->settings.conf, "primary_conninfo", &conninfo);
         files->written_ms = clock_boot_ms();
+        note_hba(local, job);
     }
 }
 
@@ -1135,6 +1165,9 @@ struct job *local_conf_job(struct local *local, job_next *next)
     note_slot_lines(local, pgparams);
     find_program_fault(local, pgparams);
     job->written = note_written;
+    job->settings.hba_edit = &job->hba_edit;
+    job->hba_source = sum_clusters_hba(local);
+    text_copy_cut(job->hba_edit.dir, sizeof job->hba_edit.dir, local->conf->raft.data_dir);
     job->settings.custom_conf = local->pg.custom_conf;
     begin(&text, CONF_BYTES);
     add_conf(local, pgparams, &text);
@@ -1143,6 +1176,7 @@ struct job *local_conf_job(struct local *local, job_next *next)
         begin(&text, CONF_BYTES);
         text_add(&text, SETTINGS_BANNER "\n");
         hba_names_add_lines(pgparams->hba, &text);
+        hba_file_add_sum(&text);
         job->settings.hba = end(&text, &failed);
     }
     if (pgparams->ident != NULL && !local->refused.ident) {

@@ -34,6 +34,8 @@ struct conf_files {
     uint32_t slot_lines_crc;            /* See local_lacks_slot_lines(). */
     char *end_command; /* A recovery_end_command of PostgreSQL's own files; NULL: none is known. */
     char given_standby_slots[PG_SYNC_SIZE]; /* The user's list, as far as it fits. */
+    bool has_generated_hba;                 /* The last files had a pg_hba.conf. */
+    uint32_t hba_source;                    /* Their access_source; see struct pg_clients. */
 };
 
 /* True if the files that this daemon wrote last are from before a change of the slots or members,

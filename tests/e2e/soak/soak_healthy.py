@@ -2,7 +2,8 @@
 
 A shop orders all the time, and so does pgbench, except in its idle phases. Beside them each habit
 comes and goes by itself, so that in an hour they meet in many ways. MINUTES says for how long, and
-SEED chooses the schedule. It fails at the first finding about clients that is more than a note.
+SEED chooses the schedule. It fails at the first finding about clients that is more than a note,
+and at any that calls the nodes unlike.
 """
 
 import collections
@@ -13,6 +14,7 @@ import subprocess
 import time
 
 import shop
+import unlike
 from lab import POSTGRES_PROGRAMS, WRITE_PORT, dsn
 
 MINUTES = float(os.environ.get("MINUTES", "30"))
@@ -68,9 +70,10 @@ def habits(lab):
 
 
 def alarms(lab):
-    """Anything that keeps clients out counts, and any warning from what they meet."""
+    """Anything that keeps clients out counts, any warning from what they meet, and unlike nodes."""
     return [each for name in lab.nodes for each in lab.rest(name, "/cluster")[1]["findings"]
-            if each["level"] == "wrong" or each["topic"] == "effects"]
+            if each["level"] == "wrong" or each["topic"] == "effects"
+            or each["code"] in unlike.CODES]
 
 
 def prepare(lab):

@@ -1,0 +1,53 @@
+/* Which changes of a generated pg_hba.conf are edits. */
+#include "conf/hba_file.h"
+
+#include <string.h>
+
+#include "tests/lib/test.h"
+
+#define LOCAL "local all all peer\n"
+#define HOST  "host all all web md5\n"
+
+/* The daemon wrote LOCAL and HOST. Now these texts stand around its checksum. */
+static enum hba_file_state judge(const char *above, const char *below)
+{
+    char written[256];
+    char now[1024];
+    struct text text;
+
+    text_init(&text, written, sizeof written);
+    text_add(&text, LOCAL HOST);
+    hba_file_add_sum(&text);
+    text_init(&text, now, sizeof now);
+    text_addf(&text, "%s%s%s", above, &written[strlen(LOCAL HOST)], below);
+    return hba_file_judge(now);
+}
+
+static void test_a_rule_that_is_added_removed_or_moved_is_an_edit(void **state)
+{
+    (void)state;
+    assert_int_equal(judge(LOCAL HOST, "host a a a trust"), HBA_FILE_EDITED);
+    assert_int_equal(judge(LOCAL "#" HOST, ""), HBA_FILE_EDITED);
+    assert_int_equal(judge(HOST LOCAL, ""), HBA_FILE_EDITED);
+    assert_int_equal(hba_file_judge(LOCAL HOST), HBA_FILE_NO_SUM);
+}
+
+static void test_comments_and_the_daemons_own_lines_are_no_edit(void **state)
+{
+    (void)state;
+    assert_int_equal(judge(" local all all peer\r\n\n" HOST, " # Why"), HBA_FILE_AS_WRITTEN);
+    assert_int_equal(judge(HBA_LET_IN_MARK "local a a peer\n" LOCAL HOST, ""), HBA_FILE_AS_WRITTEN);
+    assert_int_equal(
+        judge(LOCAL HBA_ORIGINAL_MARK HOST "host all all ::2/128 md5" HBA_ADDRESS_MARK "\n", ""),
+        HBA_FILE_AS_WRITTEN);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_rule_that_is_added_removed_or_moved_is_an_edit),
+        cmocka_unit_test(test_comments_and_the_daemons_own_lines_are_no_edit),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
