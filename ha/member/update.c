@@ -12,6 +12,8 @@
 #define AWAY_MS 60000
 /* Nor is one that never takes its turn. */
 #define QUEUE_MS 300000
+/* A status comes each second. */
+#define HEARD_MS 1500
 
 static bool another_serves(const struct ha *ha)
 {
@@ -31,7 +33,7 @@ void update_tick(struct ha *ha)
     time_watch(
         &ha->update_restart.wish_ms,
         needs_restart && !ha->dynamic.pause && !pause_stands(ha) && another_serves(ha), ha->now_ms);
-    if (pg_is_streaming(facts)) {
+    if (pg_is_streaming(facts) || cluster_grantee(&ha->cluster) == ha->self) {
         ha->restarted_for_version = 0;
     }
 }
@@ -65,10 +67,20 @@ static bool is_another_first(const struct ha *ha)
     return false;
 }
 
+/* The stream often ends because the primary is lost, whose last status then still counts as fresh.
+ */
+static bool hears_primary(const struct ha *ha)
+{
+    const struct ha_peer *primary = ha_peer(ha, cluster_grantee(&ha->cluster));
+
+    return primary != NULL && time_since(ha->now_ms, primary->heard_ms) < HEARD_MS;
+}
+
 bool update_begin_restart(struct ha *ha)
 {
     update_tick(ha); /* A pause or a failover may have begun since the last tick. */
-    if (!turn_is_announced(&ha->update_restart, ha->now_ms) || is_another_first(ha)) {
+    if (!turn_is_announced(&ha->update_restart, ha->now_ms) || !hears_primary(ha) ||
+        is_another_first(ha)) {
         return false;
     }
     turn_begin(&ha->update_restart, ha->now_ms);

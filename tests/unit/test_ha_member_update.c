@@ -60,11 +60,25 @@ static void test_no_replica_restarts_without_a_primary(void **state)
     assert_int_equal(restarts(2), 0);
 }
 
+static void test_a_replica_that_takes_over_ends_its_turn(void **state)
+{
+    (void)state;
+    lab->write_bytes = 0;
+    lab_run(lab, 2000);
+    run_without_receivers(5);
+    assert_int_equal(restarts(2), 1);
+    lab_power_off(lab, 1);
+    lab_run(lab, 20000);
+    assert_int_equal(lab_primary(lab), 2);
+    assert_int_equal(restarts(3), 1);
+}
+
 static void test_no_replica_restarts_in_a_pause(void **state)
 {
     static const char pause[] = "{\"pause\":true}";
 
     (void)state;
+    lab->dynamic.pause = true;
     lab_ask(
         lab, lab->leader,
         &(struct command){
@@ -84,6 +98,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_replicas_restart_one_at_a_time_and_only_once, set_up),
         cmocka_unit_test_setup(test_no_replica_restarts_without_a_primary, set_up),
+        cmocka_unit_test_setup(test_a_replica_that_takes_over_ends_its_turn, set_up),
         cmocka_unit_test_setup(test_no_replica_restarts_in_a_pause, set_up),
     };
 

@@ -1,10 +1,12 @@
 """Nodes that differ on purpose, and ordinary changes, give no finding at any moment."""
 
+import time
+
 import pytest
 
 import unlike
 from lab import Lab
-from test_upgrade import old_daemon
+from release import NEWEST
 
 pytestmark = pytest.mark.long
 
@@ -21,14 +23,14 @@ def add_networks(lab, names):
         lab.patch_config({"postgresql": {"pg_hba": [*rules, rule]}})
         lab.wait_for(lambda: all(rule in (lab.nodes[name].data / "pg_hba.conf").read_text()
                                  for name in names), "the new rule")
-        lab.wait_while(lambda: True, 2, "the statuses travel")
+        time.sleep(2)  # The watcher shall see what the next statuses bring.
 
 
 def roll(lab, names):
     lab.ctl("edit-config", "--force", "-p", "timezone=Asia/Tokyo", "-p", "max_connections=120")
     lab.ctl("restart", "--force", "--pending", "--switchover")
     wait_until_they_run(lab, names)
-    lab.wait_while(lambda: True, 5, "each node looks again")
+    time.sleep(5)  # The watcher shall see what the restarted nodes find.
 
 
 def alter(lab, name, parameter):
@@ -57,7 +59,7 @@ def test_unequal_machines_a_witness_and_a_node_for_reports():
 def test_an_older_node_and_its_upgrade():
     with Lab(dcs={"ttl": 10}) as lab:
         older = lab.nodes["n3"]
-        current, older.command = older.command, old_daemon()
+        current, older.command = older.command, (str(NEWEST.programs() / "pgbaton"),)
         lab.start()
         lab.wait_until_healthy()
         with unlike.never(lab, ("n1", "n2")):
