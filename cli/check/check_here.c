@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/name.h"
+#include "cli/member.h"
 #include "conf/hba.h"
 #include "pgctl/version.h"
 
@@ -189,6 +190,18 @@ void check_here(struct check *check, const struct here *here)
     }
 }
 
+/* The daemons know whether a switchover is possible, and their note has come before. */
+static bool is_switchover_advised(const struct check *check)
+{
+    const struct node *row = check->rows == NULL ? NULL : check->rows->first;
+
+    while (row != NULL &&
+           finding_code_of(member_field(row, "Code")) != FINDING_POSTGRESQL_UPDATE_PENDING) {
+        row = row->next;
+    }
+    return row == NULL || strstr(member_field(row, "Help"), "--switchover") != NULL;
+}
+
 void check_installed(
     struct check *check, const char *installed, uint64_t running, const char *scope)
 {
@@ -197,7 +210,9 @@ void check_installed(
     unsigned minor = 0;
     char command[FINDING_REMEDY_SIZE];
 
-    text_print(command, sizeof command, "restart --switchover %s", scope);
+    text_print(
+        command, sizeof command, "restart%s %s",
+        is_switchover_advised(check) ? " --switchover" : "", scope);
     /* NOLINTNEXTLINE(cert-err34-c): PostgreSQL writes these numbers. */
     if (sscanf(installed, "postgres (PostgreSQL) %u.%u", &major, &minor) == 2 &&
         major == running / 10000 && minor > running_minor) {

@@ -7,12 +7,13 @@
 #include "base/name.h"
 #include "cli/edit.h"
 #include "cli/kit/await.h"
+#include "cli/kit/node_sys.h"
 #include "cli/kit/server_sys.h"
-#include "cli/kit/settings_file_sys.h"
 #include "cli/member.h"
 #include "cli/select.h"
 #include "cli/told.h"
 #include "conf/hba_file.h"
+#include "conf/value.h"
 #include "findings/altered.h"
 
 #define HBA      "pg_hba"
@@ -52,6 +53,43 @@ static int parse(struct take *take, const char *word)
     return CTL_OK;
 }
 
+/* Where a daemon is down, anybody may answer in its place. So only the daemon of this node says
+ * which server gets the password, and how that server is verified. */
+static enum status trust(
+    struct ctl *ctl, const struct node *member, struct this_node *node, struct err *err)
+{
+    const struct conf *conf = &node->file.conf;
+    char address[CONF_ADDRESS_TEXT_SIZE];
+    char base[NODES_URL_SIZE];
+    struct node *cluster = NULL;
+    struct node *config = NULL;
+    const struct node *known;
+    enum status status;
+
+    value_print_address(&conf->restapi.connect_address, address);
+    if (conf->witness || conf->raft.data_dir == NULL || !this_node_runs(conf->raft.data_dir) ||
+        !nodes_base(address, conf->restapi.certfile != NULL ? "https" : "http", "8008", base)) {
+        return ERR(err, REFUSED, "run --take on a node that has PostgreSQL, and whose daemon runs");
+    }
+    status = ctl_get_at(ctl, base, "/cluster", &cluster, NULL, err);
+    if (status == STATUS_OK) {
+        status = ctl_get_at(ctl, base, "/config", &config, NULL, err);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    known = member_find(cluster, member_field(member, "name"));
+    if (member_field(known, "host")[0] == '\0' ||
+        !text_equal(member_field(known, "host"), member_field(member, "host")) ||
+        !text_equal(member_field(known, "port"), member_field(member, "port"))) {
+        return ERR(
+            err, REFUSED, "this node does not know the server of %s; run --take there",
+            member_field(member, "name"));
+    }
+    this_node_apply(node, config);
+    return STATUS_OK;
+}
+
 /* `value` gets the first cell, in the tree, or NULL if there is none. */
 static int ask(struct ctl *ctl, const struct node *member, const char *sql, const char **value)
 {
@@ -61,19 +99,18 @@ static int ask(struct ctl *ctl, const struct node *member, const char *sql, cons
         .statement_timeout_ms = CTL_QUERY_MS,
     };
     struct query *query = NULL;
-    struct conf_file file;
+    struct this_node node;
     struct err err;
     int status = CTL_OK;
 
     *value = NULL;
-    if (ctl->settings.postgresql == NULL) {
-        return ctl_error("--take needs the superuser's login: run it on a node with PostgreSQL");
-    }
-    if (settings_file_load(ctl->settings.path, &file, &err) != STATUS_OK) {
+    if (this_node_load(ctl->settings.path, &node, &err) != STATUS_OK ||
+        trust(ctl, member, &node, &err) != STATUS_OK) {
+        conf_unload(&node.file);
         return ctl_fail(&err);
     }
-    login.user = &file.conf.postgresql.superuser;
-    login.database = file.conf.postgresql.database;
+    login.user = &node.postgresql.superuser;
+    login.database = node.postgresql.database;
     if (server_query(&login, sql, &query, &err) != STATUS_OK) {
         status = ctl_error(
             "PostgreSQL of %s: %s; correct that, and run this again", member_field(member, "name"),
@@ -82,7 +119,7 @@ static int ask(struct ctl *ctl, const struct node *member, const char *sql, cons
         *value = tree_text(&ctl->tree, query_value(query, 0, 0));
     }
     query_close(query);
-    conf_unload(&file);
+    conf_unload(&node.file);
     return tree_full(&ctl->tree) ? ctl_error("out of memory") : status;
 }
 

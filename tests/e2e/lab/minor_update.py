@@ -9,6 +9,8 @@ import shutil
 import struct
 import subprocess
 
+import pytest
+
 from host import POSTGRES_PROGRAMS
 
 SYMBOLS = b"WalReceiverFunctions", b"WalReceiverFunctiooR"  # Both have the same GNU hash.
@@ -41,13 +43,14 @@ class Installation:
 
     def update(self):
         """Replaces each file by a rename, as dpkg does."""
+        if self.minor == 9:
+            pytest.skip("the next minor version has more digits, which do not fit into the files")
         before = self._marks()
         self.minor += 1
         self.symbols = self.symbols[::-1]
         for file in (self.lib / "libpqwalreceiver.so", *self.bin.iterdir()):
             content = file.read_bytes()
             for old, new in zip(before, self._marks()):
-                assert len(old) == len(new), "the next minor version has more digits"
                 content = content.replace(old, new)
             made = file.with_suffix(".new")
             made.write_bytes(content)

@@ -129,3 +129,14 @@ def test_rules_of_a_nodes_own_file_get_other_advice(lab):
     lab.wait_for(lambda: has_rule(node, own), "its own rules")
     add_rule(node, "203.0.113.0/24")
     assert "its settings file" in unlike.wait_for(lab, "own_hba_edited", node.name)["remedy"]
+
+
+@pytest.mark.long
+def test_no_password_is_sent_from_a_node_whose_daemon_is_down(lab):
+    primary, replica = lab.wait_for_primary(), lab.replicas()[0]
+    alter(lab, primary, "SET geqo_seed = 0.5")
+    unlike.wait_for(lab, "parameter_differs", primary)
+    lab.stop_daemon(replica)
+    result = lab.ctl("edit-config", "--force", f"--take={primary}:geqo_seed", on=replica,
+                     check=False)
+    assert result.returncode == 1 and "whose daemon runs" in result.stderr

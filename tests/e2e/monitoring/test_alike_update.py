@@ -74,6 +74,7 @@ def test_in_a_pause_only_the_remedies_restart(lab):
     first, second = lab.replicas()
     lab.ctl("pause", "--wait")
     note = update(lab)
+    assert "`pgbatonctl restart demo`" in lab.ctl("check", on=first, check=False).stdout
     end_streams(lab)
     unlike.wait_for(lab, "receiver_not_loaded", second)
     unlike.follow(lab, unlike.wait_for(lab, "receiver_not_loaded", first))
