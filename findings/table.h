@@ -252,6 +252,13 @@ ROW(WAITS_FOR_ARCHIVE, REPLICATION, WARNING, 0,
 ROW(RESTARTS_FOR_SLOTS, REPLICATION, WARNING, 0,
     "the daemon restarts its PostgreSQL to load copies of logical slots",
     "this is planned, so wait")
+ROW(RECEIVER_NOT_LOADED, REPLICATION, WARNING, CAUSE,
+    "it does not stream, because PostgreSQL was updated while it ran, and cannot load the new WAL "
+    "receiver",
+    "run " CTL("restart {member}"))
+ROW(RESTARTS_FOR_UPDATE, REPLICATION, WARNING, 0,
+    "the daemon restarts its PostgreSQL, which could not stream after a minor update",
+    "wait until it streams")
 ROW(REPLAY_STANDS, REPLICATION, WARNING, 0,
     "its replay stands still, so it could not take over soon",
     "look at its disks, and for queries that hold it up")
@@ -742,6 +749,24 @@ ROW(HBA_DIFFERS, PEERS, WARNING, 0,
     "{primarys_count} there), so a failover changes who can log in",
     "compare pg_hba_file_rules on both, and keep the lines in postgresql.pg_hba with "
     CTL("edit-config"))
+ROW(PARAMETER_DIFFERS, PEERS, NOTE, 0,
+    "ALTER SYSTEM has set {*parameter} here, and not to the same value on {other}, so a failover "
+    "can change it",
+    CTL("edit-config --take {member}:{parameter}") " makes it the cluster's, and ALTER SYSTEM "
+    "RESET there takes it back")
+ROW(MORE_PARAMETERS_DIFFER, PEERS, NOTE, 0,
+    "ALTER SYSTEM has set more parameters here than can be named, and they differ on {other}",
+    "compare postgresql.auto.conf on both, and move the lines to postgresql.parameters")
+
+TOPIC(BY_HAND, "Edits of a generated pg_hba.conf")
+ROW(HBA_EDITED, BY_HAND, NOTE, 0,
+    "its pg_hba.conf was edited by hand, and the next change of settings or of the primary undoes "
+    "that",
+    CTL("edit-config --take {member}:pg_hba") " makes its rules the cluster's")
+ROW(OWN_HBA_EDITED, BY_HAND, NOTE, 0,
+    "its pg_hba.conf was edited by hand, and the next change of settings or of the primary undoes "
+    "that",
+    "make the same change in postgresql.pg_hba of its settings file, or in the list for its role")
 
 TOPIC(FILES, "Lines in PostgreSQL's configuration files")
 ROW(LINE_INVALID, FILES, WARNING, SETTING,

@@ -99,6 +99,9 @@ SHARED(C_LIBRARIES_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "the C library differs: {versions}",
     "PostgreSQL sorts text by its rules, and after a failover indexes on text may miss rows: bring "
     "all nodes to the same release of the system, and then run REINDEX")
+SHARED(POSTGRESQL_UPDATE_PENDING, LAYOUT, NOTE, WARNING, "PostgreSQL", 0,
+    "{major}.{running} runs here, and {major}.{installed} is installed",
+    "when it is installed on all nodes: " CTL("{restart_command}"))
 SHARED(SERVER_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "PostgreSQL differs: {versions};",
     "install the newest one on all nodes, and then run " CTL("restart CLUSTER"))
@@ -252,9 +255,6 @@ ROW(PACKAGE_REMOVABLE, CHECK_HERE, NOTE, 0,
     "the package {*package} runs here, and `apt autoremove` takes it as soon as no other package "
     "depends on it",
     "run `apt-mark manual {package}`")
-ROW(POSTGRESQL_UPDATE_PENDING, CHECK_HERE, WARNING, 0,
-    "{major}.{running} runs here, and {major}.{installed} is installed",
-    "when it is installed on all nodes: " CTL("restart --switchover {scope}"))
 ROW(FIRST_START_WOULD_FAIL, CHECK_HERE, WRONG, 0,
     "PostgreSQL would not start: {why}",
     "correct postgresql.parameters, or bootstrap.dcs.postgresql.parameters")

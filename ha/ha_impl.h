@@ -142,6 +142,7 @@ struct ha_log {
     uint64_t phase_since_ms; /* When the newest grant, revoke or SERVING was applied here. */
     uint64_t granted_ms;     /* When the newest GRANT or HANDOVER was applied here. */
     uint64_t raft_entry_ms;  /* The same for a new membership, or the first entry of a leader. */
+    uint64_t config_ms;      /* The same for a change of the configuration; 0: there was none. */
 };
 
 /* What the rounds have told; see rounds.c and suspicion.c. */
@@ -397,6 +398,10 @@ struct ha {
     struct ha_stall log_stall;
     struct ha_stall grantee_stall;
     struct turn slot_restart; /* For copies of logical slots; see copies.c. */
+
+    struct turn update_restart;     /* After a minor update; see update.c. */
+    uint32_t restarted_for_version; /* 0: it has streamed since. */
+
     struct ha_cascade cascade;
     struct ha_hold hold;
     uint64_t foreign_ms;   /* Since when a standby runs that somebody else started; 0: none. */

@@ -73,6 +73,7 @@ nav:
           - docs/backup-tools.md
       - Troubleshoot:
           - docs/troubleshooting.md
+          - docs/alike.md
           - docs/failover.md
           - docs/recover.md
           - docs/rebuild.md

@@ -11,6 +11,7 @@
 #include "pgctl/local/monitor/archive_uv.h"
 #include "pgctl/local/monitor/backlog_uv.h"
 #include "pgctl/local/monitor/backup_uv.h"
+#include "pgctl/local/monitor/by_hand_uv.h"
 #include "pgctl/local/monitor/checkpoint_uv.h"
 #include "pgctl/local/monitor/clients_uv.h"
 #include "pgctl/local/monitor/crash_uv.h"
@@ -23,6 +24,7 @@
 #include "pgctl/local/monitor/file_copy_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/high_water_uv.h"
+#include "pgctl/local/monitor/installed_uv.h"
 #include "pgctl/local/monitor/keep_out_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
 #include "pgctl/local/monitor/locales_uv.h"
@@ -91,6 +93,10 @@ static const struct monitor table[] = {
     {.run = backup_watch, .forget = backup_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = libraries_watch, .forget = libraries_forget, .waits = IN_HASTE | BUSY},
     {.run = clients_watch, .forget = clients_forget, .waits = IN_HASTE | BUSY | LOCKED},
+    {.run = by_hand_watch, .forget = by_hand_forget, .waits = IN_HASTE | BUSY | LOCKED,
+     .every_ms = BY_HAND_EVERY_MS},
+    {.run = installed_watch, .forget = installed_forget, .waits = IN_HASTE | BUSY | LOCKED,
+     .every_ms = INSTALLED_EVERY_MS},
     {.run = locales_watch, .forget = locales_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = LOCALES_MS},
     {.run = databases_watch, .forget = databases_forget, .waits = IN_HASTE | BUSY | LOCKED,
