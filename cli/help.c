@@ -186,6 +186,12 @@ static const struct help {
      {"reinit ha n3 --wait"},
      "It deletes the data directory of that replica before it copies. Until the copy is complete, "
      "the replica serves no reads and cannot take over."},
+    {"ok-to-stop",
+     "Ends with status 0 if this node, or the named member, may stop now: the others keep a "
+     "majority and a primary, commits go on, and the archive gets no gap. Otherwise it says why "
+     "not, and ends with 1.",
+     {"ok-to-stop", "ok-to-stop --wait --timeout 120"},
+     "None. But it reserves nothing, so ask for one node at a time."},
     {"flush",
      "Cancels a restart or a switchover that was scheduled with --scheduled. It also calls off a "
      "switchover that is still being prepared.",
@@ -228,6 +234,11 @@ static const struct help {
      "Lets the nodes of a second site in, shows a code for `setup --standby-of`, and makes a slot.",
      {"invite-cluster b b1=10.2.0.1 b2=10.2.0.2 b3=10.2.0.3"},
      "That site gets the passwords of PostgreSQL and the secret of the certificate authority."},
+    {"admit",
+     "Copies each line of pg_hba for clients with samenet, for the networks that you name. A "
+     "standby cluster or a restored one needs that if it is not in the network of its clients.",
+     {"admit 10.1.0.0/24"},
+     "Each machine in those networks may then log in as the neighbours of the nodes do."},
     {"demote-cluster",
      "Turns this cluster into a standby cluster, which replicates from another cluster or from "
      "its WAL archive. Use it to move the primary to that cluster, or when a lost cluster is back.",

@@ -43,6 +43,7 @@ static const struct command_row {
     {LOOK, "check", cmd_check, "find what is wrong, and say what helps"},
     {LOOK, "why", cmd_why, "explain the last change of the primary"},
     {LOOK, "history", cmd_history, "show the changes of the primary"},
+    {LOOK, "ok-to-stop", cmd_ok_to_stop, "ask whether this node may stop or reboot now"},
     {LOOK, "topology", cmd_topology, "show the members as a tree below the leader"},
     {LOOK, "dsn", cmd_dsn, "print how to connect to a member"},
     {LOOK, "query", cmd_query, "run SQL on a member"},
@@ -78,6 +79,7 @@ static const struct command_row {
     {SET_UP, "remove", cmd_remove, "delete the state of a stopped cluster on this node"},
 
     {STANDBY, "invite-cluster", cmd_invite_cluster, "let a second site become a standby cluster"},
+    {STANDBY, "admit", cmd_admit, "let clients of another network in, as samenet does"},
     {STANDBY, "promote-cluster", cmd_promote_cluster,
      "give a standby cluster a primary of its own"},
     {STANDBY, "demote-cluster", cmd_demote_cluster,

@@ -365,21 +365,32 @@ static bool wal_keep_bytes(const struct node *node, int64_t *bytes)
 }
 
 /* wal_keep_segments is the name that PostgreSQL had for it before version 13. */
+static const struct node *find_wal_keep(const struct node *parameters)
+{
+    const struct node *node = tree_child_nocase(parameters, "wal_keep_size");
+
+    return node != NULL ? node : tree_child_nocase(parameters, "wal_keep_segments");
+}
+
+int64_t pgparams_wal_keep_bytes(const struct node *parameters)
+{
+    int64_t bytes = 0;
+
+    return wal_keep_bytes(find_wal_keep(parameters), &bytes) ? bytes : 8 * SEGMENT_BYTES;
+}
+
 static void put_wal_keep(struct builder *builder)
 {
     const struct node *parameters = builder->input->dynamic_parameters;
-    const struct node *node = tree_child_nocase(parameters, "wal_keep_size");
-    int64_t bytes = 8 * SEGMENT_BYTES;
+    const struct node *node = find_wal_keep(parameters);
+    int64_t bytes = 0;
 
-    if (node == NULL) {
-        node = tree_child_nocase(parameters, "wal_keep_segments");
-    }
     if (node != NULL && !wal_keep_bytes(node, &bytes)) {
         problem_warning(
             builder->problems, node, "\"%s\" is not at least 16MB or 1 segment; 128MB is used",
             node_text(node) == NULL ? "" : node->text);
-        bytes = 8 * SEGMENT_BYTES;
     }
+    bytes = pgparams_wal_keep_bytes(parameters);
     put(builder, "wal_keep_size", print_count(builder, bytes >> 20, "MB"), false);
 }
 

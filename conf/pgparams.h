@@ -156,4 +156,7 @@ bool pgparams_ends_recovery(const char *name);
 /* The value of a parameter, NULL if it is not set. */
 const char *pgparams_find(const struct pgparams *pgparams, const char *name);
 
+/* The wal_keep_size that all nodes get with these parameters of the cluster, which may be NULL. */
+int64_t pgparams_wal_keep_bytes(const struct node *parameters);
+
 #endif

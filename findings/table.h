@@ -345,15 +345,15 @@ ROW(PROCESSES_USED_UP, LOGIN, WARNING, SHUTS_OUT | RANKS_LAST,
     "clients cannot log in: PostgreSQL may start no more processes;",
     "raise TasksMax of the service, or end sessions")
 ROW(DAEMON_LOCKED_OUT, LOGIN, WARNING, 0,
-    "the daemon could not log in again: {why};", "see {setting}")
+    "the daemon could not log in again: {why};", "{advice}")
 ROW(NO_SUPERUSER, LOGIN, WARNING, 0,
     "\"{*role}\" is no superuser, and the daemon needs one;", "see authentication.superuser")
 ROW(REPLICAS_LOCKED_OUT, LOGIN, WARNING, 0,
     "a replica that connects again will be refused: {why}", "")
 ROW(STREAM_LOGIN_FAILS, LOGIN, WARNING, 0,
-    "a new stream would fail: {why};", "see authentication.replication")
+    "a new stream would fail: {why};", "{advice}")
 ROW(REWIND_LOGIN_FAILS, LOGIN, WARNING, 0,
-    "pg_rewind would fail: {why};", "see authentication.{role}")
+    "pg_rewind would fail: {why};", "{advice}")
 
 TOPIC(ADDRESS, "The floating address")
 ROW(VIP_WITHOUT_INTERFACE, ADDRESS, WARNING, SHUTS_OUT | RANKS_LAST,
@@ -375,6 +375,16 @@ ROW(EXTENSION_MISSING, EXTENSIONS, WARNING, RANKS_LAST,
     "this machine lacks the library {library} of the extension \"{*extension}\", so queries that "
     "use it in the database \"{database}\" fail here, also after a failover",
     "install its package, as on the other nodes")
+
+TOPIC(ARCHIVE_PATH, "Your own archive_command with pgBackRest")
+ROW(ARCHIVE_PATH_WRONG, ARCHIVE_PATH, WARNING, 0,
+    "as the primary this node archives no WAL, because pg1-path in its pgbackrest.conf is {path}, "
+    "and its data are in {data_dir}",
+    "put pg1-path={data_dir} into the stanza's section of that file on this node")
+ROW(ARCHIVE_COMMAND_PATH_WRONG, ARCHIVE_PATH, WARNING, 0,
+    "as the primary this node archives no WAL, because archive_command has --pg1-path={path}, and "
+    "its data are in {data_dir}",
+    "write --pg1-path=\"$PWD\" in that command, which fits all nodes")
 
 TOPIC(ARCHIVE, "The archive")
 ROW(ARCHIVE_PROGRAM_MISSING, ARCHIVE, WARNING, 0,

@@ -276,6 +276,10 @@ ROW(SERVICE_DISABLED, CHECK_HERE, WARNING, 0,
 ROW(POSTGRESQL_SERVICE_ENABLED, CHECK_HERE, WARNING, 0,
     "PostgreSQL's own service starts with this machine, too, and may take its port",
     "`systemctl disable postgresql`")
+ROW(SAMENET_MOVED, CHECK_HERE, NOTE, 0,
+    "samenet in pg_hba means the networks of these nodes, so it does not admit clients in the "
+    "network of {other_cluster}",
+    "to let them in, run " CTL("admit NET") " on a node, with their network as NET")
 ROW(HAPROXY_LACKS_NODE, CHECK_HERE, WRONG, 0,
     "its settings here do not name this node, so nobody would find it as the primary",
     "add {host}:{port} to the servers in haproxy.cfg, and run `systemctl reload haproxy`")

@@ -10,10 +10,13 @@
 #include "cli/act/standby.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
+#include "cli/kit/node_sys.h"
 #include "cli/kit/place_sys.h"
+#include "cli/kit/samenet_sys.h"
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
 #include "cli/told.h"
+#include "conf/hba.h"
 #include "conf/value.h"
 
 #define POLL_MS      1000
@@ -163,6 +166,34 @@ static void warn_of_slots(const struct node *leader, const struct standby_change
               "its subscribers miss commits: copy their tables again.");
 }
 
+/* Only a node knows what samenet means. A promotion is urgent, so no failure here stops it. */
+static void warn_of_network(struct ctl *ctl, const struct node *cluster)
+{
+    static struct this_node node; /* It is large. */
+    struct node *config = NULL;
+    struct finding finding;
+    struct err err;
+
+    if (ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
+        (void)printf("Warning: it is not known which clients pg_hba admits: %s\n", err.text);
+        return;
+    }
+    if (this_node_load(ctl->settings.path, &node, &err) == STATUS_OK && !node.file.conf.witness &&
+        member_find(cluster, node.file.conf.name) != NULL && node.file.conf.raft.data_dir != NULL &&
+        this_node_was_member(node.file.conf.raft.data_dir)) {
+        this_node_apply(&node, config);
+        if (samenet_has_moved(
+                hba_lines(&node.postgresql), node.dynamic.standby_cluster.host, cluster,
+                &finding)) {
+            (void)printf("Warning: %s: %s.\n", finding.text, finding.remedy);
+        }
+    } else if (samenet_is_used(tree_get(config, "postgresql.pg_hba"))) {
+        (void)printf(
+            "In pg_hba, samenet means the networks of this cluster. If your clients are in "
+            "another one, run `" CTL_NAME " admit NET` on a node.\n");
+    }
+}
+
 static void tell_of_demotion(const struct standby_change *change)
 {
     (void)printf("If the demotion cannot end, call it off with `promote-cluster`. While it is "
@@ -222,6 +253,9 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
             "Warning: %s: %s\n", member_field(leader, "name"), member_field(leader, "problem"));
     }
     warn_of_slots(leader, change);
+    if (!change->demotes) {
+        warn_of_network(ctl, cluster);
+    }
     if (change->demotes) {
         tell_of_demotion(change);
     } else if (text_equal(member_field(leader, "state"), "streaming")) {

@@ -15,6 +15,7 @@
 #include "cli/kit/cluster.h"
 #include "cli/kit/operation_sys.h"
 #include "cli/kit/repository/marks.h"
+#include "cli/kit/repository/push.h"
 #include "cli/kit/repository/share_sys.h"
 #include "cli/kit/repository/welcome.h"
 #include "cli/member.h"
@@ -75,6 +76,10 @@ static enum status check_archive(const struct backup_job *job, struct err *err)
             "PostgreSQL has an archive_command of yours here, which is never overwritten; remove "
             "it, and reload. If it runs pgBackRest, you can keep it: give its stanza with "
             "--stanza, and no directory");
+    }
+    if (!job->node.file.conf.tags.nofailover && !job->node.file.conf.tags.novote &&
+        push_check(&job->repository, command, job->node.postgresql.data_dir, err) != STATUS_OK) {
+        return err->status;
     }
     (void)printf(
         "Your archive_command stays. If a timer of yours makes backups in repo1, stop it.\n");

@@ -126,7 +126,9 @@ static uint32_t count_lost(const struct check_member members[], uint32_t count, 
     return lost;
 }
 
-static void check_votes(struct check *check, const struct check_member members[], uint32_t count)
+static void check_votes(
+    struct check *check, const struct node *cluster, const struct check_member members[],
+    uint32_t count)
 {
     const uint32_t votes = count_votes(members, count);
     const uint32_t lost = count_lost(members, count, true);
@@ -147,6 +149,13 @@ static void check_votes(struct check *check, const struct check_member members[]
         check_find(
             check, "votes", "", FINDING_VOTERS_SILENT, finding_number(votes),
             finding_number(votes - lost), finding_number(votes / 2 + 1));
+        return;
+    }
+    if (told_has(cluster, NULL, FINDING_SYNC_COUNT_LOW)) {
+        check_ok(
+            check, "votes", "",
+            "%u nodes have a vote, and %u may be lost one after the other, but not at once", votes,
+            (votes - 1) / 2);
         return;
     }
     check_ok(
@@ -452,7 +461,7 @@ void check_cluster(
             check_failover(check, cluster);
         }
         check_losses(check, cluster);
-        check_votes(check, members, count);
+        check_votes(check, cluster, members, count);
         check_sites(check, cluster);
         check_size(check, cluster, wanted);
         check_haproxy(check, cluster, members, count);

@@ -227,7 +227,7 @@ static void check_refusal(struct check *check, const struct here_login *login)
 {
     char advice[FINDING_REMEDY_SIZE] =
         "the role must have the password that postgresql.authentication names on all nodes: run "
-        "ALTER ROLE on the primary, or correct the settings and reload";
+        "`" CTL_NAME " secrets repair` as root on the primary, or correct the settings and reload";
     char address[HBA_ADDRESS_SIZE];
 
     if (strstr(login->why, WRONG_PASSWORD) == NULL) {

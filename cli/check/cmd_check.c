@@ -18,6 +18,7 @@
 #include "cli/kit/recovery/fit_sys.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/run_sys.h"
+#include "cli/kit/samenet_sys.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
 #include "cli/output/colour_sys.h"
@@ -442,6 +443,22 @@ static void take_logins_in_effect(struct conf_file *file, const struct node *con
     file->conf.postgresql.rewind_user = node.postgresql.rewind_user;
 }
 
+static void look_at_other_site(struct look *look, struct conf_file *file, const struct node *view)
+{
+    struct this_node node = {.file = *file};
+    struct finding finding;
+
+    if (view == NULL || tree_get(look->config, "standby_cluster") == NULL) {
+        return;
+    }
+    this_node_apply(&node, look->config);
+    file->tree = node.file.tree;
+    if (samenet_has_moved(
+            hba_lines(&node.postgresql), node.dynamic.standby_cluster.host, view, &finding)) {
+        check_add_told(&look->check, "pg_hba", "", &finding);
+    }
+}
+
 static void look_at_all(struct look *look, const char *name)
 {
     const char *path = look->ctl->settings.path;
@@ -477,6 +494,7 @@ static void look_at_all(struct look *look, const char *name)
         look_at_own_name(look, &file.conf);
         look_at_restore(look, &file.conf);
         look_at_repository(look, &file.conf);
+        look_at_other_site(look, &file, view);
         take_logins_in_effect(&file, look->config);
         for (uint32_t i = 0; i < look->member_count && view != NULL; i++) {
             ask_server(&look->check, &file.conf, view, &look->members[i]);

@@ -9,7 +9,9 @@
 #include "cli/kit/cluster.h"
 #include "cli/kit/meet/invite.h"
 #include "cli/kit/node_sys.h"
+#include "cli/kit/place_sys.h"
 #include "cli/kit/plan/neighbours.h"
+#include "cli/kit/samenet_sys.h"
 #include "cli/member.h"
 #include "cli/setup/server.h"
 #include "conf/hba.h"
@@ -17,7 +19,8 @@
 
 struct invitation {
     struct this_node node;
-    struct node *offer; /* See standby.c. Its "nodes" has the addresses of both sites as keys. */
+    struct node *offer;    /* See standby.c. Its "nodes" has the addresses of both sites as keys. */
+    struct node *admitted; /* The networks of --admit. */
 };
 
 /* A line that asks for a password must not hide the line by which a role logs in without one. */
@@ -78,6 +81,12 @@ static enum status let_in(
     if (old == NULL) {
         return ERR(err, REFUSED, "first move all of pg_hba to postgresql.pg_hba, with edit-config");
     }
+    if (job->admitted->count > 0 && !samenet_is_used(old)) {
+        return ERR(
+            err, REFUSED,
+            "pg_hba has no line for clients with samenet that --admit could "
+            "copy; leave that option out");
+    }
     SERVER_EACH (job->offer, "nodes") {
         if (own->replication.password == NULL &&
             hba_ask(old, own->replication.username, at->key) == HBA_REFUSED) {
@@ -111,6 +120,52 @@ static enum status let_in(
         server_put(ctl, job->offer, SERVER_OFFERED "shared_authority", patch->last);
     }
     return cluster_check_free(config, NULL, err);
+}
+
+static bool invites_other_network(const struct invitation *job)
+{
+    SERVER_EACH (job->offer, "nodes") {
+        if (member_flag(at->parent, at->key) && !place_is_near(at->key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The invited site gets our lines with samenet, and there that word means its own networks. */
+static enum status admit_clients(struct ctl *ctl, const struct invitation *job, struct err *err)
+{
+    static const char key[] = SERVER_OFFERED "postgresql.pg_hba";
+    struct tree *tree = &ctl->tree;
+    struct node *added = tree_list(tree);
+    struct node *lacking = tree_list(tree);
+    struct node *lines = samenet_admit(tree, tree_get(job->offer, key), job->admitted, added);
+    struct node *own = NULL;
+
+    tree_put_path(tree, job->offer, key, lines);
+    if (samenet_own_networks(tree, &own, err) != STATUS_OK) {
+        return err->status;
+    }
+    (void)samenet_admit(tree, lines, own, lacking);
+    if (tree_full(tree)) {
+        return ERR(err, FULL, "out of memory");
+    }
+    if (added->count > 0) {
+        (void)printf("The pg_hba of that site also gets these lines:\n");
+        samenet_print(added);
+    }
+    if (lacking->count > 0 && invites_other_network(job)) {
+        (void)printf(
+            "Warning: that site is in another network, and samenet in its pg_hba means that "
+            "network.\nFor the clients of this site it will lack these lines:\n");
+        samenet_print(lacking);
+        (void)printf("To add them, press Ctrl-C, and run this command again with:");
+        for (const struct node *at = own->first; at != NULL; at = at->next) {
+            (void)printf(" --admit %s", at->text);
+        }
+        (void)printf("\n");
+    }
+    return STATUS_OK;
 }
 
 static bool make_offer(struct ctl *ctl, struct invitation *job, const struct node *cluster)
@@ -158,7 +213,13 @@ int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
 {
     static struct invitation job;
     struct meeting meeting = {0};
-    const struct options_spec specs[] = {MEETING_OPTION(&meeting)};
+    struct options_list admit = {.count = 0};
+    const struct options_spec specs[] = {
+        OPTION_LIST(
+            "admit", 0, &admit, "NET",
+            "that site also admits clients of this network, as samenet does"),
+        MEETING_OPTION(&meeting),
+    };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct meeting_call how = {
         .command = "--standby-of",
@@ -174,6 +235,8 @@ int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
         return ctl_call_usage(&call, "invite-cluster [OPTION]... CLUSTER NAME=ADDRESS...");
     }
     if (plan_check_name(call.words[0], &err) != STATUS_OK ||
+        samenet_read_networks(&ctl->tree, admit.values, admit.count, &job.admitted, &err) !=
+            STATUS_OK ||
         meeting_read_code(&meeting, &err) != STATUS_OK ||
         this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||
         ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK ||
@@ -206,6 +269,7 @@ int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
     meeting_add(&meeting, node.name, node.address, ctl->text.data);
     /* The slot comes last, because one that nobody uses fills the disk. */
     if (cluster_edit(ctl, let_in, &job, &err) != STATUS_OK ||
+        admit_clients(ctl, &job, &err) != STATUS_OK ||
         tree_json_print(job.offer, 0, &ctl->text, &err) != STATUS_OK ||
         meeting_open(&meeting, &how, &err) != STATUS_OK ||
         cluster_patch(ctl, patch, NULL, NULL, &err) != STATUS_OK) {

@@ -77,6 +77,7 @@ static int fetch_settings(void *argument)
     struct join *job = argument;
     const char *path = settle_path(job->ctl);
     const bool is_again = job->meeting.code_file != NULL && file_exists(path);
+    struct node *own = NULL;
     struct place_user user;
     struct err err;
 
@@ -92,6 +93,11 @@ static int fetch_settings(void *argument)
         return ctl_fail(&err);
     }
     (void)printf("This machine has its settings%s, in %s.\n", is_again ? " already" : "", path);
+    /* The file tells, because this machine may have got another data directory than was sent. */
+    if (settle_read_own(job->ctl, &own, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    welcome_warn_of_archive(own, job->config);
     return CTL_OK;
 }
 

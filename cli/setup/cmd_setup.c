@@ -286,10 +286,46 @@ static void advise_ttl(struct ctl *ctl)
     }
 }
 
+/* The file tells, because a backup may have brought a mode and a count. */
+static enum status tell_of_losses(const struct setup *job, struct err *err)
+{
+    static struct conf_dynamic dynamic; /* It is large. */
+    const unsigned losses = plan_losses(&job->plan);
+    const char *cost = plan_cost_of_losses(&job->plan);
+    struct node *root = NULL;
+    struct problems problems; /* The settings were checked when they were written. */
+
+    if (settle_read_own(job->ctl, &root, err) != STATUS_OK) {
+        return err->status;
+    }
+    problems_init(&problems);
+    conf_dynamic_read(&dynamic, &job->ctl->tree, tree_get(root, "bootstrap.dcs"), &problems);
+    if (dynamic.synchronous_mode == CONF_SYNC_OFF) {
+        return STATUS_OK;
+    }
+    if (dynamic.synchronous_node_count >= losses) {
+        (void)printf(
+            "Commits will wait for %d replicas (synchronous_node_count), so any %u nodes may be "
+            "lost at once.\n",
+            (int)dynamic.synchronous_node_count, losses);
+        return STATUS_OK;
+    }
+    (void)printf(
+        "If %u nodes are lost at once, perhaps no node takes over by itself. For that, commits "
+        "must wait for %u replicas:\n\n    sudo " CTL_NAME
+        " edit-config -s synchronous_node_count=%u\n\n",
+        losses, losses, losses);
+    if (cost != NULL) {
+        (void)printf("This was not set, because %s.\n", cost);
+    }
+    return STATUS_OK;
+}
+
 static int start(void *argument)
 {
     const struct setup *job = argument;
     const bool is_again = job->choice.earlier != NULL;
+    struct err err;
 
     (void)printf(
         "%s has its settings%s, in %s.\n", job->plan.nodes[job->plan.self].name,
@@ -297,6 +333,9 @@ static int start(void *argument)
     if (!is_again && plan_waits_across_sites(&job->plan)) {
         (void)printf("Commits will wait for a replica in another site, so that the loss of a site "
                      "loses none\n(synchronous_cross_site: prefer_remote).\n");
+    }
+    if (!is_again && plan_losses(&job->plan) > 1 && tell_of_losses(job, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
     if (!is_again && job->plan.node_count > 1) {
         advise_ttl(job->ctl);

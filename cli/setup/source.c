@@ -7,6 +7,7 @@
 #include "cli/kit/node_sys.h"
 #include "cli/kit/plan/settle.h"
 #include "cli/kit/run_sys.h"
+#include "cli/kit/samenet_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/setup/heritage.h"
 #include "cli/setup/setup.h"
@@ -28,14 +29,28 @@ static enum status read_config(const struct setup *job, struct node **config, st
                                        : ERR(err, INVALID, "the configuration is no map");
 }
 
+/* The clients of production have no business in a copy. */
+static void warn_of_network(const struct setup *job, const struct node *config)
+{
+    struct finding finding;
+
+    if (job->choice.is_lost &&
+        samenet_has_moved(tree_get(config, "postgresql.pg_hba"), NULL, NULL, &finding)) {
+        (void)printf("Warning: %s: %s.\n", finding.text, finding.remedy);
+    }
+}
+
 /* Puts what came with the data into job->root. */
 static enum status inherit(struct setup *job, struct err *err)
 {
     struct node *dcs = tree_child_mutable(tree_child_mutable(job->root, "bootstrap"), "dcs");
     struct node *config = NULL;
 
-    if (read_config(job, &config, err) != STATUS_OK ||
-        heritage_merge(&job->ctl->tree, config, &job->choice, &job->plan, dcs, err) != STATUS_OK) {
+    if (read_config(job, &config, err) != STATUS_OK) {
+        return err->status;
+    }
+    warn_of_network(job, config);
+    if (heritage_merge(&job->ctl->tree, config, &job->choice, &job->plan, dcs, err) != STATUS_OK) {
         return err->status;
     }
     return from_backup_choose_port(job, err);

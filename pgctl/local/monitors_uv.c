@@ -34,6 +34,7 @@
 #include "pgctl/local/monitor/pause_uv.h"
 #include "pgctl/local/monitor/probe_uv.h"
 #include "pgctl/local/monitor/progress_uv.h"
+#include "pgctl/local/monitor/push_path_uv.h"
 #include "pgctl/local/monitor/receiver_uv.h"
 #include "pgctl/local/monitor/replay_uv.h"
 #include "pgctl/local/monitor/resent_wal_uv.h"
@@ -91,6 +92,7 @@ static const struct monitor table[] = {
     {.run = overflow_watch, .forget = overflow_forget},
     {.run = archive_watch, .forget = archive_forget},
     {.run = backup_watch, .forget = backup_forget, .waits = IN_HASTE | BUSY | LOCKED},
+    {.run = push_path_watch, .forget = push_path_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = libraries_watch, .forget = libraries_forget, .waits = IN_HASTE | BUSY},
     {.run = clients_watch, .forget = clients_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = by_hand_watch, .forget = by_hand_forget, .waits = IN_HASTE | BUSY | LOCKED,

@@ -570,7 +570,7 @@ static void test_a_login_tells_what_a_failover_would_need(void **state)
                              .user = "rep",
                              .failure = SQL_FAILURE_AUTH,
                              .why = "FATAL:  28P01: password authentication failed"});
-    expect(fixture, CHECK_WARNING, "run ALTER ROLE on the primary");
+    expect(fixture, CHECK_WARNING, "run `pgbatonctl secrets repair`");
 }
 
 static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest_one(void **state)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "cli/member.h"
 #include "cli/nodes.h"
@@ -13,6 +14,7 @@
 #define API_PORT        "8008"
 #define POSTGRESQL_PORT "5432"
 
+#define VOTERS_MAX   9 /* Further members get no vote. */
 #define ADDRESS_SIZE (CONF_HOST_MAX + 16)
 
 const char *plan_host(const struct plan_node *node)
@@ -97,6 +99,35 @@ bool plan_waits_across_sites(const struct plan *plan)
         }
     }
     return plan->is_synchronous && some_share && some_differ;
+}
+
+static uint32_t count_replicas(const struct plan *plan)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        count += i != plan->self && !plan->nodes[i].witness;
+    }
+    return count;
+}
+
+uint32_t plan_losses(const struct plan *plan)
+{
+    return (uint32_t)u64_min((u64_min(plan->node_count, VOTERS_MAX) - 1) / 2, count_replicas(plan));
+}
+
+const char *plan_cost_of_losses(const struct plan *plan)
+{
+    for (uint32_t i = 0; i < plan->node_count; i++) {
+        if (!plan->nodes[i].witness &&
+            !text_equal(plan->nodes[i].site, plan->nodes[plan->self].site)) {
+            return "a slow or distant replica in another site would delay each commit";
+        }
+    }
+    if (plan_losses(plan) == count_replicas(plan)) {
+        return "each commit would wait for all replicas, even for the slowest";
+    }
+    return NULL;
 }
 
 /* "10.0.0.1:2222", "[fd00::1]:2222" */
@@ -202,6 +233,13 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
     } else {
         put_truth(tree, root, "bootstrap.dcs.synchronous_mode", "off");
         tree_put_path(tree, root, "bootstrap.dcs.ttl", tree_scalar(tree, NODE_INT, PLAN_ASYNC_TTL));
+    }
+    if (plan->is_synchronous && plan_losses(plan) > 1 && plan_cost_of_losses(plan) == NULL) {
+        char count[16];
+
+        text_print(count, sizeof count, "%u", (unsigned)plan_losses(plan));
+        tree_put_path(
+            tree, root, "bootstrap.dcs.synchronous_node_count", tree_scalar(tree, NODE_INT, count));
     }
     if (plan->ttl != NULL) {
         tree_put_path(tree, root, "bootstrap.dcs.ttl", tree_scalar(tree, NODE_INT, plan->ttl));

@@ -80,6 +80,14 @@ MUST_CHECK enum status plan_check_sites(const struct plan *plan, struct err *err
  * could confirm them, and nobody would take over after the loss of that site. */
 bool plan_waits_across_sites(const struct plan *plan);
 
+/* How many nodes may be lost, so that a majority and a PostgreSQL are left. If they are lost in one
+ * moment, a node takes over only if commits have waited for as many replicas. */
+uint32_t plan_losses(const struct plan *plan);
+
+/* What that wait would cost, so that the user has to ask for it. NULL: it costs little, and the
+ * settings of a synchronous cluster have it. */
+const char *plan_cost_of_losses(const struct plan *plan);
+
 /* The lines of pg_hba that the nodes themselves need. NULL if the tree is full. */
 struct node *plan_node_lines(struct tree *tree, const struct plan *plan);
 

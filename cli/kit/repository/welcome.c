@@ -8,6 +8,7 @@
 #include "cli/kit/place_sys.h"
 #include "cli/kit/plan/settle.h"
 #include "cli/kit/repository/marks.h"
+#include "cli/kit/repository/push.h"
 #include "cli/kit/repository/repository_sys.h"
 #include "cli/kit/repository/share_sys.h"
 #include "cli/kit/run_sys.h"
@@ -20,6 +21,7 @@
 #define FILE_NAME "pgbackrest.conf"
 #define KEEP      "2"
 #define KEEP_DAYS "7"
+#define COMMAND   "postgresql.parameters.archive_command"
 #define COMMENT   "\n# When this node joined, the cluster had "
 
 enum status welcome_check_names(const struct conf_backup *backup, struct err *err)
@@ -176,6 +178,11 @@ enum status welcome_tell(struct ctl *ctl, struct text *out, struct err *err)
             tree_put(&ctl->tree, told, keys[i], tree_copy(&ctl->tree, tree_get(config, keys[i])));
         }
     }
+    /* pgBackRest takes no secrets on its command line, but other commands may have some. */
+    if (status == STATUS_OK && told != NULL &&
+        push_is_plain(node_text(tree_get(config, COMMAND)))) {
+        tree_put_path(&ctl->tree, told, COMMAND, tree_copy(&ctl->tree, tree_get(config, COMMAND)));
+    }
     if (told == NULL || tree_full(&ctl->tree)) {
         return ERR(err, FULL, "out of memory");
     }
@@ -246,4 +253,19 @@ enum status welcome_other(
         return err->status;
     }
     return equip(ctl, &repository, root, err);
+}
+
+void welcome_warn_of_archive(const struct node *root, const struct node *config)
+{
+    const struct repository repository = {.environment = tree_get(root, "postgresql.environment")};
+    const char *data_dir = node_text(tree_get(root, "postgresql.data_dir"));
+    const char *command = node_text(tree_get(root, COMMAND));
+    struct err err;
+
+    if (command == NULL) {
+        command = node_text(tree_get(config, COMMAND));
+    }
+    if (data_dir != NULL && push_check(&repository, command, data_dir, &err) != STATUS_OK) {
+        (void)printf("Warning: %s.\n", err.text);
+    }
 }

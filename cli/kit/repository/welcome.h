@@ -31,7 +31,7 @@ MUST_CHECK enum status welcome_first(
     struct ctl *ctl, const char *directory, bool is_again, struct node *root, struct err *err);
 
 /* A node that joins later has no section `bootstrap`. So this adds a comment with the cluster's
- * auto_backup and tuned_for, if it has them, to the text of its settings. */
+ * auto_backup, tuned_for and call of pgBackRest, if it has them, to the text of its settings. */
 MUST_CHECK enum status welcome_tell(struct ctl *ctl, struct text *out, struct err *err);
 
 /* For `join`: what the settings that have come tell of the cluster's configuration, or NULL. `root`
@@ -43,5 +43,9 @@ MUST_CHECK enum status welcome_read(
 /* For `join`: checks this machine, if that configuration speaks of backups. */
 MUST_CHECK enum status welcome_other(
     struct ctl *ctl, const struct node *root, const struct node *config, struct err *err);
+
+/* For `join`: warns if the user's archive_command would fail on the node with the settings `root`.
+ */
+void welcome_warn_of_archive(const struct node *root, const struct node *config);
 
 #endif

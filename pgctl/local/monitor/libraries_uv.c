@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "conf/login_advice.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
@@ -223,10 +224,10 @@ static bool may_be_about_libraries(enum sql_failure failure)
 
 /* Our session lasts until PostgreSQL stops. Without another one, nobody could be the primary then.
  */
-static void tell_lockout(struct local *local, const char *why, const char *setting)
+static void tell_lockout(struct local *local, const char *why, const char *advice)
 {
     local->libraries->locked_out = true;
-    tell(local, FINDING_DAEMON_LOCKED_OUT, watch_words_of_server(why), setting);
+    tell(local, FINDING_DAEMON_LOCKED_OUT, watch_words_of_server(why), advice);
 }
 
 void libraries_tell_no_superuser(struct local *local)
@@ -257,6 +258,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     const bool is_database_gone = strstr(err->text, "  3D000:") != NULL;
     bool tries_again = false;
     bool is_own_fault;
+    char advice[LOGIN_ADVICE_SIZE];
 
     if (local->libraries->sql == NULL) {
         return; /* It was let in, and the question has failed. */
@@ -282,15 +284,13 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
         local->libraries->conf_wall_ms = 0; /* Nothing is known: it is tried again. */
         return;
     }
+    (void)login_advise(&local->pg, &local->pg.superuser, err->text, advice);
     if (is_locked_out || is_database_gone) {
-        tell_lockout(
-            local, err->text, is_locked_out ? "authentication.superuser" : "postgresql.database");
+        tell_lockout(local, err->text, is_locked_out ? advice : "see postgresql.database");
         return;
     }
     if (is_own_fault) {
-        tell(
-            local, FINDING_DAEMON_LOCKED_OUT, watch_words_of_server(err->text),
-            "authentication.superuser");
+        tell(local, FINDING_DAEMON_LOCKED_OUT, watch_words_of_server(err->text), advice);
         return;
     }
     if (strstr(err->text, KEEP_OUT_LIBRARY) != NULL) {
@@ -375,13 +375,14 @@ static void on_kept_out(void *owner, enum sql_failure failure, const struct err 
 {
     struct local *local = owner;
     const bool replicates = local->libraries->user == &local->pg.replication;
-    const char *rewinder = local->pg.rewind_user.username != NULL ? "rewind" : "superuser";
+    char advice[LOGIN_ADVICE_SIZE];
 
+    (void)login_advise(&local->pg, local->libraries->user, err->text, advice);
     connect_close(&local->libraries->sql);
     if (failure == SQL_FAILURE_AUTH && replicates) {
-        tell(local, FINDING_STREAM_LOGIN_FAILS, watch_words_of_server(err->text));
+        tell(local, FINDING_STREAM_LOGIN_FAILS, watch_words_of_server(err->text), advice);
     } else if (failure == SQL_FAILURE_AUTH) {
-        tell(local, FINDING_REWIND_LOGIN_FAILS, watch_words_of_server(err->text), rewinder);
+        tell(local, FINDING_REWIND_LOGIN_FAILS, watch_words_of_server(err->text), advice);
     }
 }
 

@@ -23,6 +23,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "conf/login_advice.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/mute_uv.h"
@@ -274,11 +275,12 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
 {
     struct local *local = owner;
     char why[PG_TEXT_SIZE];
+    char advice[LOGIN_ADVICE_SIZE];
 
     if (local->missing->sql != NULL) { /* Else the question has failed, which has ended it. */
         text_print(
-            why, sizeof why, "%s%s", watch_words_of_server(err->text),
-            failure == SQL_FAILURE_AUTH ? "; see authentication.replication" : "");
+            why, sizeof why, "%s; %s", watch_words_of_server(err->text),
+            login_advise(&local->pg, &local->pg.replication, err->text, advice));
         give_up(local, failure == SQL_FAILURE_AUTH ? why : err->text);
     }
 }

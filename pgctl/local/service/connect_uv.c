@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "conf/login_advice.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
@@ -362,6 +363,16 @@ static void on_work_connected(void *owner)
     }
 }
 
+/* A rewind works again as soon as the password is right, so it has only failed. After a refusal
+ * people would be told to rebuild the node. But the settings may ask for a clone in that case. */
+static bool rewind_awaits_password(const struct local *local, const char *error)
+{
+    const bool may_clone = local->pg.remove_data_directory_on_rewind_failure ||
+                           local->pg.remove_data_directory_on_diverged_timelines;
+
+    return !may_clone && login_has_wrong_password(error) && local->action.kind == PG_ACTION_REWIND;
+}
+
 static void on_work_failed(void *owner, enum sql_failure failure, const struct err *err)
 {
     struct local *local = owner;
@@ -376,6 +387,12 @@ static void on_work_failed(void *owner, enum sql_failure failure, const struct e
         local_fail(
             local, "could not follow \"%s\": %s", local->action.upstream.name,
             watch_words_of_server(err->text));
+    } else if (waits && rewind_awaits_password(local, err->text)) {
+        char advice[LOGIN_ADVICE_SIZE];
+
+        local_fail(
+            local, "pg_rewind may not log in: %s; %s", watch_words_of_server(err->text),
+            login_advise(&local->pg, action_rewind_user(local), err->text, advice));
     } else if (
         waits && local->action.kind == PG_ACTION_REWIND &&
         (failure == SQL_FAILURE_AUTH || failure == SQL_FAILURE_DATABASE)) {

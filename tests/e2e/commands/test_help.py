@@ -13,7 +13,7 @@ PARTS = re.compile(r"pgbatonctl \S+ - .+\n\n(?P<about>(?:.+\n)+)\nUsage: (?:.*\n
                    r"\nExamples?:\n(?P<examples>(?:    .+\n)+)"
                    r"\nDanger:\n(?P<danger>(?:    .+\n)+)")
 HARMLESS = {"check", "list", "topology", "history", "why", "version", "show-config", "flush",
-            "help"}
+            "help", "ok-to-stop"}
 JARGON = re.compile(r"\b(grant|grantee|pledge|marker|ring)s?\b")
 
 

@@ -23,6 +23,8 @@ ELSEWHERE = {
     r"sudo pgbatonctl restore|sudo -u postgres pg_dump -h": "test_restore.py",
     r"sudo pgbatonctl (promote|demote)-cluster": "test_standby_cluster.py",
     r"sudo pgbatonctl invite-cluster": "test_standby_of.py",
+    r"sudo pgbatonctl admit": "test_other_network.py",
+    r"sudo pgbatonctl ok-to-stop": "test_ok_to_stop.py",
     r"rm -f standby.signal|.*/pg_ctl start -D \. ": "test_from_server.py",
     r"sudo pgbatonctl edit-config .*cluster_a": "they need two clusters; see test_site_slots.py",
     r"sudo pgbatonctl state load": "test_cli.py",

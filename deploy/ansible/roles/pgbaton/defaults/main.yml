@@ -19,3 +19,4 @@ pgbaton_from_server: false
 pgbaton_from_backup: {}
 pgbaton_standby_of: ""
 pgbaton_wait_seconds: 600
+pgbaton_reboot: if_needed

@@ -47,6 +47,14 @@
           names. To apply it, move it to pgbaton_config.
       when: pgbaton_in_vain | length > 0
 
+    - name: Say what the loss of several nodes at once needs
+      ansible.builtin.debug:
+        msg: >-
+          If {{ pgbaton_losses }} nodes are lost at once, perhaps no node takes over by itself. For that, put
+          `synchronous_node_count: {{ pgbaton_losses }}` into pgbaton_config. Each commit then waits for that many replicas,
+          even for a slow one in another site. To keep the quicker commits, put 1 there.
+      when: pgbaton_lacks_count and 'synchronous_node_count' not in pgbaton_has
+
 # Both commands need an answer from every node.
 - name: Set up the parts
   when: pgbaton_down | length == 0 and not ansible_check_mode

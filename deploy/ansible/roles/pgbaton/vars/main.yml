@@ -53,10 +53,21 @@ pgbaton_tls_settings: >-
        if pgbaton_tls_only | bool and pgbaton_verifies and (not pgbaton_heritage or pgbaton_sets_hba) else {},
        recursive=true) }}
 
+# To lose several nodes at once, commits must wait for as many replicas. As with `setup`, a new cluster
+# does that by itself only within one site. At most nine nodes have a vote.
+pgbaton_readers: "{{ pgbaton_nodes | map('extract', hostvars, ['pgbaton_settings', 'tags', 'novote']) | map('default', false) | select | list }}"
+pgbaton_sites: "{{ pgbaton_nodes | map('extract', hostvars, 'pgbaton_site') | map('default', '', true) | unique | list }}"
+pgbaton_losses: "{{ ([pgbaton_nodes | length - pgbaton_readers | length, 9] | min - 1) // 2 }}"
+pgbaton_named_config: "{{ pgbaton_dcs | combine(pgbaton_settings.bootstrap.dcs | default({}), pgbaton_config) }}"
+pgbaton_lacks_count: >-
+  {{ pgbaton_losses | int > 1 and 'synchronous_node_count' not in pgbaton_named_config and
+     pgbaton_named_config.synchronous_mode | default(false) not in [false, none, 'off'] }}
+
 # A new cluster begins with what configure.yml sets later, so that it needs no restart. Each node takes
 # its own size where that is less than tuned_for.
 pgbaton_first_config: >-
   {{ {} | combine(
+       {'synchronous_node_count': pgbaton_losses | int} if pgbaton_lacks_count and pgbaton_sites | length == 1 else {},
        {'tuned_for': {'processors': 1024}} if pgbaton_tune | bool else {},
        {'postgresql': {'parameters': pgbaton_shared}} if pgbaton_shared else {},
        pgbaton_config, recursive=true) }}
@@ -87,10 +98,12 @@ pgbaton_passwords:
   pgbaton_superuser_password: postgresql.authentication.superuser.password
   pgbaton_replication_password: postgresql.authentication.replication.password
 
-# What `list` says of this node, in start.yml.
+# What `list` says of this node, in wait.yml.
 pgbaton_own: >-
   {{ (pgbaton_members.stdout if pgbaton_members.rc == 0 else '[]') | from_json
      | selectattr('Member', 'eq', inventory_hostname) | first | default({}) }}
+pgbaton_leads: "{{ pgbaton_own.get('Role') in ['Leader', 'Standby Leader'] }}"
 pgbaton_is_at_work: >-
   {{ pgbaton_own.get('State') == 'streaming' or
-     pgbaton_own.get('State') == 'running' and pgbaton_own.get('Role') in ['Leader', 'Standby Leader'] }}
+     pgbaton_own.get('State') == 'in archive recovery' and (pgbaton_leads or pgbaton_own.Tags.nostream | default(false) | bool) or
+     pgbaton_own.get('State') == 'running' and (pgbaton_leads or pgbaton_own.get('Role') == 'Witness') }}

@@ -1,0 +1,106 @@
+#include "cli/stop/judge.h"
+
+#include "tests/lib/settings.h"
+
+/* One map stands for a member both in GET /cluster and in GET /state. */
+#define UP                  "voter: true, fresh: true"
+#define PRIMARY             "{name: n1, role: leader, state: running, site: a, " UP "},"
+#define REPLICA(name, more) "{name: " name ", role: replica, state: streaming, " more "},"
+#define WITNESS             "{name: w, role: witness, witness: true, state: running, " UP "},"
+#define WITH(third)         "members: [" PRIMARY REPLICA("n2", "site: b, " UP) third "]\n"
+#define THREE               WITH(REPLICA("n3", "site: a, " UP))
+#define STRICT              "synchronous_mode: quorum\nsynchronous_mode_strict: true\n"
+#define BACKLOG             "forecast: {successor: n2, unarchived_bytes: 200000000}"
+
+static void expect(
+    const char *name, const char *view, const char *config, enum stop_answer want,
+    const char *words)
+{
+    static struct conf_dynamic dynamic;
+    struct settings *settings = settings_new();
+    const struct node *root = settings_parse(settings, view);
+    const struct stop_question question = {name, root, root, &dynamic};
+    char why[1024];
+    struct text text;
+
+    text_init(&text, why, sizeof why);
+    conf_dynamic_read(
+        &dynamic, &settings->tree, settings_parse(settings, config), &settings->problems);
+    if (stop_judge(&question, &text) != want || strstr(why, words) == NULL) {
+        fail_msg("%s: no answer %d with \"%s\": %s", name, (int)want, words, why);
+    }
+}
+
+static void test_each_node_of_a_whole_cluster_may_stop(void **state)
+{
+    (void)state;
+    expect("n1", THREE, STRICT, STOP_OK, "takes over");
+    expect("n2", THREE, STRICT, STOP_OK, "n1 stays the primary");
+    expect("n1", WITH(WITNESS), "{}", STOP_OK, "takes over");
+    expect("w", WITH(WITNESS), STRICT, STOP_OK, "n1 stays");
+    expect("n2", THREE "request: {kind: switchover, at: later}", "{}", STOP_OK, "n1 stays");
+}
+
+static void test_only_voters_that_stay_make_the_majority(void **state)
+{
+    (void)state;
+    expect("n2", WITH(REPLICA("n3", "voter: true")), "{}", STOP_NOT_NOW, "n3 is down");
+    expect("n3", WITH(REPLICA("n3", "voter: true")), "{}", STOP_OK, "n1 stays");
+    expect("n2", WITH(REPLICA("n3", UP ", stopping: true")), "{}", STOP_NOT_NOW, "n3 is down");
+    expect("n2", WITH(REPLICA("n3", "fresh: true")), "{}", STOP_NOT_NOW, "n3 has no vote yet");
+    expect(
+        "n2", "members: [" PRIMARY REPLICA("n2", "fresh: true") "{name: n3}]", "{}", STOP_NOT_NOW,
+        "n3 is down");
+    expect("n2", WITH(REPLICA("n3", "novote: true")), "{}", STOP_NEVER, "three nodes");
+    expect("n3", WITH(REPLICA("n3", "novote: true")), "{}", STOP_OK, "n1 stays");
+}
+
+static void test_the_others_need_a_primary(void **state)
+{
+    (void)state;
+    expect("n1", "members: [" PRIMARY "]", "{}", STOP_NEVER, "no other node");
+    expect("n2", "members: []", "{}", STOP_NOT_NOW, "no primary");
+    expect("n2", THREE "pause: true", "{}", STOP_NOT_NOW, "paused");
+    expect("n2", THREE "request: {kind: switchover}", "{}", STOP_NOT_NOW, "being changed");
+    expect(
+        "n1", "members: [" PRIMARY WITNESS REPLICA("n2", UP ", cannot_take_over: lags") "]", "{}",
+        STOP_NOT_NOW, "n2 lags");
+}
+
+static void test_commits_must_go_on(void **state)
+{
+    (void)state;
+    expect("n1", WITH(WITNESS), STRICT, STOP_NEVER, "every commit would wait");
+    expect("n2", WITH(WITNESS), STRICT, STOP_NEVER, "every commit would wait");
+    expect("n2", WITH(WITNESS), "synchronous_mode_strict: true", STOP_OK, "n1 stays");
+    expect("n2", WITH("{name: n3, state: starting, " UP "}"), STRICT, STOP_NOT_NOW, "on n1 would");
+    expect("n2", THREE, STRICT "synchronous_cross_site: remote_only", STOP_NOT_NOW, "on n1 would");
+    expect("n3", THREE, STRICT "synchronous_cross_site: remote_only", STOP_OK, "n1 stays");
+    expect(
+        "n2", THREE, "postgresql: {parameters: {synchronous_standby_names: n2}}", STOP_NEVER,
+        "your own");
+}
+
+static void test_the_archive_must_get_no_gap(void **state)
+{
+    (void)state;
+    expect("n1", THREE BACKLOG, "{}", STOP_NOT_NOW, "gap");
+    expect("n2", THREE BACKLOG, "{}", STOP_OK, "n1 stays");
+    expect("n1", THREE BACKLOG, "postgresql: {parameters: {wal_keep_size: 1GB}}", STOP_OK, "over");
+    expect(
+        "n2", THREE "findings: [{member: n2, code: old_wal_waits, level: warning, text: waits}]",
+        "{}", STOP_NOT_NOW, "still lacks WAL");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_node_of_a_whole_cluster_may_stop),
+        cmocka_unit_test(test_only_voters_that_stay_make_the_majority),
+        cmocka_unit_test(test_the_others_need_a_primary),
+        cmocka_unit_test(test_commits_must_go_on),
+        cmocka_unit_test(test_the_archive_must_get_no_gap),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
