@@ -66,8 +66,10 @@ static bool login_matches(const struct auth_rules *rules, const struct auth_call
     const bool username_ok = same_secret(username, rules->username);
     /* A script may send the file of the password as it is, with a byte order mark. */
     const bool password_ok = same_secret(text_after_bom(password), text_after_bom(wanted));
+    const bool next_ok = rules->next_password != NULL && rules->next_password[0] != '\0' &&
+                         same_secret(text_after_bom(password), rules->next_password);
 
-    return username_ok && password_ok;
+    return username_ok && (password_ok || next_ok);
 }
 
 bool auth_has_no_rule(const struct auth_rules *rules)

@@ -35,6 +35,7 @@ struct auth_rules {
     bool check_certificate;
     const char *username; /* NULL: no login is needed. */
     const char *password;
+    const char *next_password; /* It counts too. NULL: there is none. */
 };
 
 /* True if only those programs of this machine may change something. */

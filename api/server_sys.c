@@ -391,6 +391,7 @@ static struct auth_rules rules_of(const struct server *server)
             server->has_own_certificate && settings->verify_client != CONF_VERIFY_NONE,
         .username = settings->authentication.username,
         .password = settings->authentication.password,
+        .next_password = settings->authentication.next_password,
     };
 }
 

@@ -68,6 +68,10 @@ struct sql {
     char host[ADDRESSES_MAX * (HOST_LENGTH_MAX + 1)]; /* The name, as often as there are addresses.
                                                        */
 
+    char *next_password; /* NULL: none. */
+    bool tries_next_password;
+    void (*logged_in)(void *owner, const char *role, bool by_next_password);
+
     struct sql_pq *pq;
     struct watch *watch;
 
@@ -120,6 +124,7 @@ static void release(struct sql *sql)
         free(sql->settings[i].key);
         free(sql->settings[i].value);
     }
+    free(sql->next_password);
     free(sql);
     if (events->closed != NULL) {
         events->closed(owner);
@@ -370,6 +375,23 @@ static bool is_strangers(const struct sql *sql)
            !proc_listens(sql->listener, (const struct sockaddr *)&address);
 }
 
+/* After a failed login. False if there is nothing else to try. */
+static bool try_next_password(struct sql *sql)
+{
+    struct err err;
+
+    if (sql->next_password == NULL || sql->tries_next_password ||
+        sql_pq_failure(sql->pq, &err) != SQL_FAILURE_AUTH) {
+        return false;
+    }
+    sql_pq_destroy(sql->pq);
+    sql->pq = NULL;
+    sql->tries_next_password = true;
+    sql->state = STATE_STARTING;
+    start_timer(sql, 0);
+    return true;
+}
+
 static void advance_connecting(struct sql *sql)
 {
     enum sql_pq_state state;
@@ -389,11 +411,16 @@ static void advance_connecting(struct sql *sql)
         arm(sql);
         return;
     case SQL_PQ_FAILED:
-        fail_pq(sql);
+        if (!try_next_password(sql)) {
+            fail_pq(sql);
+        }
         return;
     case SQL_PQ_IDLE:
         (void)uv_timer_stop(&sql->timer);
         sql->state = STATE_UP;
+        if (sql->next_password != NULL && sql->logged_in != NULL) {
+            sql->logged_in(sql->owner, find_setting(sql, "user"), sql->tries_next_password);
+        }
         sql->events->connected(sql->owner);
         advance_up(sql);
         return;
@@ -415,6 +442,9 @@ static void connect_now(struct sql *sql)
 
         settings[count++] =
             (struct sql_setting){setting->key, resolved ? sql->host : setting->value};
+        if (sql->tries_next_password && text_equal(setting->key, "password")) {
+            settings[count - 1].value = sql->next_password;
+        }
     }
     if (sql->hostaddr[0] != '\0') {
         settings[count++] = (struct sql_setting){"hostaddr", sql->hostaddr};
@@ -601,6 +631,10 @@ enum status sql_open(
     self->owner = owner;
     self->connect_timeout_ms = settings->connect_timeout_ms;
     self->listener = settings->listener;
+    self->logged_in = settings->logged_in;
+    if (settings->next_password != NULL) {
+        self->next_password = copy_string(settings->next_password);
+    }
     self->user = settings->user;
     copy_settings(self, settings);
     rc = uv_timer_init(loop, &self->timer);
@@ -638,6 +672,7 @@ void sql_reconnect(struct sql *sql)
     ASSERT(!sql->closing);
     ASSERT(sql->state == STATE_FAILED);
     ASSERT(sql->queue_count == 0);
+    sql->tries_next_password = false;
     sql->state = STATE_STARTING;
     start_timer(sql, 0);
 }

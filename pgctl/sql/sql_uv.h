@@ -42,6 +42,10 @@ struct sql_settings {
     /* If the daemon is root, it connects to a Unix socket as this user. NULL: it connects as
      * itself. It is borrowed until the connection is closed. */
     const struct proc_user *user;
+    /* It is tried if the server refuses the login; borrowed for the call. NULL: there is none. */
+    const char *next_password;
+    /* With `next_password`, tells before events->connected which one has worked. May be NULL. */
+    void (*logged_in)(void *owner, const char *role, bool by_next_password);
 };
 
 struct sql_events {
