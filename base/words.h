@@ -38,6 +38,9 @@
 #define WORDS_NOT_PENDING    "no restart is pending"
 #define WORDS_NOT_LOWER      "server version is not lower than the one given"
 
+/* In the answer to a reload, after the key that needs a new daemon. */
+#define WORDS_RELOAD_WAITS "takes effect only when the daemon starts again"
+
 /* The first line of the daemon's password file. Its path may also be that of Patroni's file or of
  * the user's own, which `setup --undo` and debian/pgbaton.postrm must not remove. */
 #define WORDS_PASSFILE "# Written by pgbaton. Changes are lost.\n"

@@ -19,8 +19,7 @@ struct reader {
     struct node *with_bom;   /* raft.password as its file has it, if that begins with a mark. */
 };
 
-/* The caller frees `text`, even after a failure. */
-static enum status read_password(const char *path, char **text, struct err *err)
+enum status secret_read_password(const char *path, char **text, struct err *err)
 {
     struct stat info;
     size_t length = 0;
@@ -99,7 +98,7 @@ static struct node *ask_twin(
         problem_error(
             reader->problems, twin, "%s is not right; give the path of a file",
             node_kind_text(twin->kind));
-    } else if (read_password(twin->text, &text, &err) != STATUS_OK) {
+    } else if (secret_read_password(twin->text, &text, &err) != STATUS_OK) {
         (is_needed && !is_given(password) ? problem_error : problem_warning)(
             reader->problems, twin,
             "%s; %sgive a file that has the password as its only line, and that this user may read",

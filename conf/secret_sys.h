@@ -7,6 +7,7 @@
 #ifndef PGBATON_CONF_SECRET_SYS_H
 #define PGBATON_CONF_SECRET_SYS_H
 
+#include "base/status.h"
 #include "conf/conf.h"
 #include "conf/problem.h"
 #include "conf/tree.h"
@@ -21,5 +22,8 @@
  */
 void secret_read_files(
     struct tree *tree, struct node *root, enum conf_check check, struct problems *problems);
+
+/* Reads the one line of such a file. The caller frees `text`, even after a failure. */
+MUST_CHECK enum status secret_read_password(const char *path, char **text, struct err *err);
 
 #endif

@@ -16,6 +16,8 @@
 /* A release has started with such a file, so it is taken all the same: see conf/problem.h. */
 #define HAS_MISTAKES "the daemon has taken a file with mistakes; correct them, and reload again:\n"
 
+#define WAITS "%s " WORDS_RELOAD_WAITS "; run `" CTL_NAME " restart-daemon` there"
+
 /* NULL: PostgreSQL is being asked. */
 static const char *find_refusals(const struct daemon *daemon)
 {
@@ -125,12 +127,11 @@ void reload_answer(struct daemon *daemon)
         text_addf(
             &text, "%sPostgreSQL refuses these settings, and all others are in effect:\n%s",
             meaning == ANSWER_RELOAD_FAILED ? WORDS_RELOAD_FAILED : WORDS_RELOAD_IN_PART, refusals);
+        if (last->waiting[0] != '\0') {
+            text_addf(&text, "\nBut " WAITS, last->waiting);
+        }
     } else if (last->waiting[0] != '\0') {
-        text_addf(
-            &text,
-            WORDS_RELOAD_IN_PART "%s takes effect only when the daemon starts again; run "
-                                 "`" CTL_NAME " restart-daemon` there",
-            last->waiting);
+        text_addf(&text, WORDS_RELOAD_IN_PART WAITS, last->waiting);
     } else if (last->mistakes[0] != '\0') {
         text_addf(&text, WORDS_RELOAD_IN_PART HAS_MISTAKES "%s", last->mistakes);
     } else {

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/file_sys.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/place_sys.h"
@@ -90,20 +91,15 @@ enum status settings_file_read(
                : tree_yaml_parse(tree, file->text, (size_t)length, path, &file->root, err);
 }
 
-static enum status change(
-    const char *path, const struct settings_file *file, bool replaces, struct err *err)
+/* Writes the new text into a file beside the old one, with the same owner and mode. */
+static enum status write_beside(
+    const char *path, const struct settings_file *file, char beside[PATH_MAX], struct err *err)
 {
-    /* The daemon may have variables that we lack, without which no text is complete. */
-    const enum conf_check check =
-        is_valid(path, CONF_CHECK_START, err) ? CONF_CHECK_START : CONF_CHECK_CTL;
-    char beside[PATH_MAX];
     struct stat info = {0};
     struct text text;
-    enum status status;
     int fd;
 
-    if (tree_full(file->tree) ||
-        snprintf(beside, sizeof beside, "%s.new", path) >= (int)sizeof beside) {
+    if (tree_full(file->tree) || snprintf(beside, PATH_MAX, "%s.new", path) >= PATH_MAX) {
         return ERR(err, FULL, "the new settings are too large, or their path is too long");
     }
     text_init(&text, bytes, sizeof bytes);
@@ -112,8 +108,27 @@ static enum status change(
         return err->status;
     }
     (void)close(fd);
-    status = place_create(beside, text.data, info.st_uid, info.st_gid, info.st_mode & 0777, err);
-    if (status == STATUS_OK && !is_valid(beside, check, err)) {
+    if (place_create(beside, text.data, info.st_uid, info.st_gid, info.st_mode & 0777, err) !=
+        STATUS_OK) {
+        (void)unlink(beside); /* Otherwise the next change removes it. */
+        return err->status;
+    }
+    return STATUS_OK;
+}
+
+static enum status change(
+    const char *path, const struct settings_file *file, bool replaces, struct err *err)
+{
+    /* The daemon may have variables that we lack, without which no text is complete. */
+    const enum conf_check check =
+        is_valid(path, CONF_CHECK_START, err) ? CONF_CHECK_START : CONF_CHECK_CTL;
+    char beside[PATH_MAX];
+    enum status status = write_beside(path, file, beside, err);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (!is_valid(beside, check, err)) {
         err_add_context(err, "the settings cannot take this change, and stay as they are");
         status = err->status;
     }
@@ -132,4 +147,46 @@ enum status settings_file_write(const char *path, const struct settings_file *fi
 enum status settings_file_try(const char *path, const struct settings_file *file, struct err *err)
 {
     return change(path, file, false, err);
+}
+
+enum status settings_file_preview(
+    const char *path, const struct settings_file *file, const char *const *environment,
+    struct conf_file *result, struct problems *problems, struct err *err)
+{
+    static char beside[PATH_MAX]; /* The nodes of `result` name it. */
+
+    if (write_beside(path, file, beside, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (conf_load(result, beside, environment, CONF_CHECK_START, problems) != STATUS_OK) {
+        ASSERT(problems->error_count > 0);
+    }
+    return file_remove(beside, err);
+}
+
+/* deploy/ansible/roles/pgbaton/tasks/read.yml looks for these words. */
+#define MARK "# Changed by pgbatonctl: "
+
+void settings_file_mark(struct settings_file *file, const char *key)
+{
+    char line[sizeof MARK + TREE_PATH_MAX];
+    struct text text;
+    const char *marked;
+
+    text_print(line, sizeof line, MARK "%s\n", key);
+    if (strstr(file->text, line) != NULL) {
+        return;
+    }
+    text_init(&text, bytes, sizeof bytes);
+    text_add(&text, file->text);
+    if (!text_ends_with(file->text, "\n")) {
+        text_add(&text, "\n");
+    }
+    text_add(&text, line);
+    marked = tree_text(file->tree, text.data);
+    if (marked == NULL || text_overflowed(&text)) {
+        file->tree->full = true; /* So the write fails, and says that they are too large. */
+        return;
+    }
+    file->text = marked;
 }

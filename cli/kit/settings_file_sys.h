@@ -36,4 +36,13 @@ MUST_CHECK enum status settings_file_write(
 MUST_CHECK enum status settings_file_try(
     const char *path, const struct settings_file *file, struct err *err);
 
+/* Loads what settings_file_write() would write, as a daemon with these variables does. OK even if
+ * `problems` has errors, and then `result` is empty. Always call conf_unload() afterwards. */
+MUST_CHECK enum status settings_file_preview(
+    const char *path, const struct settings_file *file, const char *const *environment,
+    struct conf_file *result, struct problems *problems, struct err *err);
+
+/* Adds a comment, which keeps the Ansible role from taking the change of this key back. */
+void settings_file_mark(struct settings_file *file, const char *key);
+
 #endif

@@ -545,7 +545,7 @@ static enum status shake_hands(struct channel *channel, uint64_t end_ms, struct 
         }
     }
     return status == STATUS_REFUSED
-               ? ERR(err, REFUSED, "the code is wrong. The other machine shows the right one")
+               ? ERR(err, REFUSED, HANDOUT_WRONG_CODE ". The other machine shows the right one")
                : status;
 }
 

@@ -27,6 +27,9 @@
 #define HANDOUT_PASSWORD_SIZE 33 /* 160 random bits */
 #define HANDOUT_BYTES_MAX     ((size_t)2 << 20)
 
+/* A refusal has these words if trying again cannot help. */
+#define HANDOUT_WRONG_CODE "the code is wrong"
+
 /* A new code. If the kernel has no random bytes, the process ends. */
 void handout_make_code(char code[HANDOUT_CODE_SIZE]);
 
