@@ -16,6 +16,9 @@
     fail_msg: A variable is missing or wrong. The assertion names it, and docs/automation.md explains it.
     quiet: true
 
+- name: Keep what pgbatonctl has changed since the last run
+  ansible.builtin.import_tasks: changed.yml
+
 # The inventory did not make these files, so it may simply not know what they have.
 - name: Keep what pgbatonctl has set up
   vars:

@@ -13,6 +13,7 @@
   ansible.builtin.set_fact:
     pgbaton_had: "{{ {} | combine(item.content | b64decode | from_yaml) }}"
     pgbaton_had_head: "{{ (item.content | b64decode).splitlines() | first }}"
+    pgbaton_had_changed: "{{ item.content | b64decode | regex_findall('^# Changed by pgbatonctl: (.+)$', multiline=true) }}"
   delegate_to: "{{ item.item }}"
   delegate_facts: true
   loop: "{{ pgbaton_texts.results | default([]) | selectattr('content', 'defined') | list }}"

@@ -1,0 +1,23 @@
+# `settings set` and `secrets rotate` name their keys in comments. These go when the role next writes the file.
+- name: Compare the changed keys with the inventory
+  when: pgbaton_had_changed | default([]) | length > 0
+  vars:
+    pgbaton_unequal: >-
+      {{ (lookup('template', 'lacking.j2', template_vars={'these': pgbaton_own_had, 'those': pgbaton_wanted}).split() +
+          lookup('template', 'lacking.j2', template_vars={'these': pgbaton_wanted, 'those': pgbaton_own_had}).split()) | unique | list }}
+    pgbaton_stale: >-
+      {{ pgbaton_unequal | select('match', '(' ~ pgbaton_had_changed | map('regex_escape') | join('|') ~ ')([.]|$)') | list }}
+  block:
+    - name: Leave an unfinished rotation alone
+      ansible.builtin.fail:
+        msg: >-
+          {{ inventory_hostname }} has an old and a new password. Nothing was changed. Finish `pgbatonctl secrets rotate` first.
+      when: pgbaton_unequal | select('search', '[.](next|old)_password(_file)?$') | list | length > 0
+
+    - name: Refuse an inventory that would take a change back
+      ansible.builtin.fail:
+        msg: >-
+          pgbatonctl has changed {{ pgbaton_stale | join(', ') }} on {{ inventory_hostname }}, and the role would take that back.
+          Nothing was changed. Leave the variables for the passwords empty, and give the other keys their values from
+          /etc/pgbaton/pgbaton.yaml, in their variables or in pgbaton_settings. Or take the change back with `pgbatonctl settings`.
+      when: pgbaton_stale | length > 0
