@@ -150,6 +150,17 @@ bool prompt_pause(double seconds)
     return nanosleep(&span, NULL) == 0;
 }
 
+bool prompt_go_on(void)
+{
+    if (!isatty(STDIN_FILENO)) {
+        (void)fflush(stdout);
+        (void)fputs(
+            "Error: nothing was changed; to agree without a terminal, add --force\n", stderr);
+        return false;
+    }
+    return prompt_confirm("Go on?");
+}
+
 bool prompt_is_terminal(void)
 {
     return isatty(STDOUT_FILENO) == 1;

@@ -27,6 +27,10 @@ MUST_CHECK bool prompt_confirm(const char *question);
  * answer. */
 MUST_CHECK bool prompt_yes(const char *question, bool *yes);
 
+/* Asks "Go on?" for a command that has --force. Without a terminal it names that option instead,
+ * and returns false. */
+MUST_CHECK bool prompt_go_on(void);
+
 /* Waits for this time. False if the user ended the pause with Ctrl-C. */
 MUST_CHECK bool prompt_pause(double seconds);
 

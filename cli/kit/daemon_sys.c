@@ -212,7 +212,7 @@ bool own_daemon_is_service(const struct own_daemon *daemon)
                                 "--property=MainPID", PRODUCT_NAME, NULL};
     char output[256];
 
-    return run_program(show, output, sizeof output) == 0 &&
+    return geteuid() == 0 && run_program(show, output, sizeof output) == 0 &&
            text_equal(output, DIRS_PATH("%d\n", (int)daemon->pid));
 }
 

@@ -31,7 +31,7 @@ MUST_CHECK enum status own_daemon_check_variables(
 /* True if it has the right that `vip` needs. */
 bool own_daemon_may_set_addresses(const struct own_daemon *daemon);
 
-/* True if systemd runs it, as the unit of the package. */
+/* True if systemd runs it, as the unit of the package, and this user may change that unit. */
 bool own_daemon_is_service(const struct own_daemon *daemon);
 
 /*

@@ -25,6 +25,19 @@ static enum status read_name(struct rotation *rotation, const char *name, struct
         name);
 }
 
+/* `repair` changes no file, so it also works where variables are the only settings. */
+static enum status find_settings(struct secret_job *secrets, bool needs_file, struct err *err)
+{
+    struct ctl *ctl = secrets->ctl;
+    struct own_daemon *daemon = &secrets->daemon;
+
+    *daemon = (struct own_daemon){.ctl = ctl, .environment = this_node_environment()};
+    if (!needs_file && ctl->settings.path == NULL && ctl->settings.postgresql != NULL) {
+        return conf_gather(&ctl->tree, NULL, daemon->environment, &daemon->root, err);
+    }
+    return own_daemon_find(ctl, daemon, err);
+}
+
 /* With the variables of the daemon, which may have the passwords. */
 static enum status load_node(struct secret_job *secrets, struct err *err)
 {
@@ -34,14 +47,11 @@ static enum status load_node(struct secret_job *secrets, struct err *err)
     struct node *config = NULL;
     struct err silent;
 
-    if (own_daemon_find(secrets->ctl, &secrets->daemon, err) != STATUS_OK) {
-        return err->status;
-    }
     problems_init(&problems);
     node->path = daemon->path;
     if (conf_load(&node->file, node->path, daemon->environment, CONF_CHECK_START, &problems) !=
         STATUS_OK) {
-        return ERR(err, INVALID, "\"%s\" has errors; `" CTL_NAME " check` names them", node->path);
+        return ERR(err, INVALID, "the settings have errors; `" CTL_NAME " check` names them");
     }
     node->postgresql = node->file.conf.postgresql;
     if (ctl_get(secrets->ctl, "/config", &config, NULL, &silent) == STATUS_OK) {
@@ -92,6 +102,7 @@ int cmd_secrets(struct ctl *ctl, int argc, char **argv)
     (void)setvbuf(stdout, NULL, _IOLBF, BUFSIZ); /* A script's log shows what is waited for. */
     if ((password_file != NULL &&
          secret_read_password(password_file, &password, &err) != STATUS_OK) ||
+        find_settings(&rotation.secrets, rotates, &err) != STATUS_OK ||
         load_node(&rotation.secrets, &err) != STATUS_OK) {
         free(password);
         return ctl_fail(&err);

@@ -1,7 +1,6 @@
 #include "cli/secrets/rotate.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
 #include "base/name.h"
 #include "cli/kit/await.h"
@@ -126,13 +125,8 @@ static int meet(void *argument)
     struct rotation *rotation = argument;
     struct err err;
 
-    if (rotation->is_in_use && !rotation->force) {
-        if (!isatty(STDIN_FILENO)) {
-            return ctl_error("nothing was changed; to agree without a terminal, add --force");
-        }
-        if (!prompt_confirm("Go on?")) {
-            return CTL_FAILED;
-        }
+    if (rotation->is_in_use && !rotation->force && !prompt_go_on()) {
+        return CTL_FAILED;
     }
     if (is_host(rotation) && turns_lead(rotation, TURNS_FIRST, &err) != STATUS_OK) {
         return ctl_fail(&err);

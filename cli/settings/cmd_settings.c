@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/file_sys.h"
 #include "base/name.h"
@@ -276,7 +275,7 @@ static enum status foresee_right(struct change *change, struct err *err)
     if (!sets_vip(change) || daemon->pid == 0 || own_daemon_may_set_addresses(daemon)) {
         return STATUS_OK;
     }
-    if (geteuid() != 0 || !own_daemon_is_service(daemon)) {
+    if (!own_daemon_is_service(daemon)) {
         return ERR(
             err, REFUSED,
             "for vip the daemon needs CAP_NET_ADMIN and CAP_NET_RAW. This command can give them "
@@ -326,10 +325,7 @@ static int ask(void *argument)
     if (!change->effects.needs_consent || change->force) {
         return CTL_OK;
     }
-    if (!isatty(STDIN_FILENO)) {
-        return ctl_error("nothing was changed; to agree without a terminal, add --force");
-    }
-    return prompt_confirm("Go on?") ? CTL_OK : CTL_FAILED;
+    return prompt_go_on() ? CTL_OK : CTL_FAILED;
 }
 
 static int write_file(void *argument)

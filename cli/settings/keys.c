@@ -87,6 +87,13 @@ static struct node *split_words(struct tree *tree, const char *text)
     return list;
 }
 
+/* "[fd00::1]:2222" is an address. */
+static bool is_yaml(const char *text)
+{
+    return text[0] == '{' ||
+           (text[0] == '[' && (text_ends_with(text, "]") || strstr(text, "]:") == NULL));
+}
+
 enum status keys_parse(
     struct tree *tree, const char *path, const char *text, struct node **value, struct err *err)
 {
@@ -97,7 +104,7 @@ enum status keys_parse(
     if (text[0] == '\0' || (kind == NODE_NULL && type != CONF_TYPE_SECRET)) {
         return ERR(err, INVALID, "%s has no value; to remove it, use `settings unset`", path);
     }
-    if (key != NULL && conf_type_is_open(type) && (text[0] == '[' || text[0] == '{')) {
+    if (key != NULL && conf_type_is_open(type) && is_yaml(text)) {
         return tree_yaml_parse(tree, text, strlen(text), path, value, err);
     }
     if (type == CONF_TYPE_WORDS || type == CONF_TYPE_ADDRESSES) {
