@@ -1,0 +1,196 @@
+"""`settings` and `secrets` on two nodes with data and a witness."""
+
+import base64
+import contextlib
+import socket
+
+import pytest
+
+import net
+from chores_lab import ChoresLab
+from lab import API_USER
+from shipped import VIP
+
+
+@pytest.fixture(name="cluster", scope="module")
+def cluster_with_a_witness():
+    with ChoresLab() as lab:
+        lab.node("n3").make_witness()
+        lab.set_up()
+        yield lab
+
+
+def replica_of(lab):
+    [name] = lab.with_data() - {lab.wait_for_primary()}
+    return name
+
+
+@pytest.mark.parametrize("line, words", [
+    ("settings set ttl=5", "edit-config -s ttl="),
+    ("settings set log.level=DEBUG log.levle=INFO", "do you mean log.level?"),
+    ("settings set log.level=LOUD", "stays as it is"),
+    ("settings set log.level", "give log.level=VALUE"),
+    ("settings set site=a site=b", "given twice"),
+    ("settings set vip=nonsense", "stays as it is"),
+    (f"settings set vip={net.SUBNET}3/24", "a machine has"),
+    ("settings set restapi.certfile=/missing", "stays as it is"),
+    ("settings set restapi.listen=0.0.0.0:5432", "a free port"),
+    ("settings set raft.password=for-all-to-read", "--secret-file"),
+    ("settings set raft.password", "got no value"),
+    ("settings set name=other", "while the node runs"),
+    ("settings set scope=other", "would refuse this one"),
+    ("settings set --apply -", "has no settings"),
+    ("settings unset postgresql.data_dir", "stays as it is"),
+    ("settings unset vip", "add --force"),
+    ("settings unset tls", "add --force"),
+    ("secrets rotate authority", "is none of"),
+    ("secrets rotate rewind", "the settings have no"),
+    (f"secrets rotate --standby {net.SUBNET}3", "two nodes have the address"),
+])
+def test_bad_input_changes_nothing(cluster, line, words):
+    before = cluster.files()
+    assert words in cluster.do(cluster.wait_for_primary(), *line.split(), status=1)
+    assert cluster.files() == before
+
+
+def test_a_check_shows_needs_and_warnings_and_changes_nothing(cluster):
+    before, password = cluster.files(), cluster.dir / "open-to-all"
+    password.write_text("secret\n")
+    password.chmod(0o644)
+    said = cluster.do("n1", "settings", "set", "--check", f"pgbouncer.password_file={password}",
+                      "postgresql.parameters.work_mem=8MB")
+    assert "Warning: pgbouncer.password_file: every user of this machine can read" in said
+    assert "pgbouncer.password needs a new daemon" in said and "edit-config" in said
+    said = cluster.do("n1", "secrets", "rotate", "--check")
+    assert "change: superuser replication api raft." in said and "Ansible inventory" in said
+    assert cluster.files() == before
+
+
+def test_a_key_gets_a_reload_or_a_new_daemon_and_no_session_ends(cluster):
+    primary = cluster.wait_for_primary()
+    before = cluster.node(primary).read_settings()
+    with cluster.one_session(VIP):
+        assert "new daemon" not in cluster.do(primary, "settings", "set", "tags.rack=7")
+        cluster.wait_for(lambda: cluster.members()[primary].get("tags") == {"rack": 7}, "the tag")
+        for name in (primary, "n3"):
+            words = ("settings", "set", "restapi.request_queue_size=9")
+            assert "A new daemon runs" in cluster.do(name, *words)
+            assert "new daemon" not in cluster.do(name, *words)
+        cluster.do(primary, "settings", "unset", "tags.rack", "restapi.request_queue_size")
+    assert cluster.node(primary).read_settings() == before
+
+
+def test_the_old_file_comes_back_if_postgresql_refuses_the_new_one(cluster):
+    before = cluster.files()
+    said = cluster.do(replica_of(cluster), "settings", "set",
+                      "postgresql.parameters.work_mem=plenty", status=1)
+    assert "PostgreSQL refuses" in said and "The old settings are back" in said
+    assert cluster.files() == before
+
+
+def test_repair_gives_the_roles_the_passwords_of_the_settings(cluster):
+    primary = cluster.wait_for_primary()
+    secrets = cluster.secrets(primary)
+    cluster.sql(primary, "ALTER ROLE postgres PASSWORD 'mine'; ALTER ROLE replicator PASSWORD NULL")
+    assert f"which is {primary}" in cluster.do(replica_of(cluster), "secrets", "repair", status=1)
+    cluster.do(primary, "secrets", "repair", "--check")
+    assert cluster.admits(primary, "postgres", "mine")
+    cluster.do(primary, "secrets", "repair")
+    assert cluster.admits(primary, "postgres", secrets["superuser"])
+    assert cluster.admits(primary, "replicator", secrets["replication"])
+    cluster.wait_until_replicated(1, replayed=True)
+
+
+def test_rotate_names_a_job_and_refuses_a_foreign_stream(cluster):
+    primary, before = cluster.wait_for_primary(), cluster.files()
+    secrets = cluster.secrets(primary)
+    for login, words in (
+            (f"user=postgres password={secrets['superuser']}", "add --force"),
+            (f"user=replicator password={secrets['replication']} replication=true", "--standby")):
+        with contextlib.closing(cluster.connect(f"host={VIP} application_name=nightly {login}")):
+            said = cluster.do(primary, "secrets", "rotate", status=1)
+        assert '"nightly"' in said and words in said
+    assert cluster.files() == before
+    query = "SELECT 1 FROM pg_stat_activity WHERE application_name = 'nightly'"
+    cluster.wait_for(lambda: not cluster.sql(primary, query), "the end of these sessions")
+
+
+def reload_with(lab, name, password):
+    token = base64.b64encode(f"{API_USER}:{password}".encode()).decode()
+    with contextlib.closing(lab.http(name)) as connection:
+        connection.request("POST", "/reload", headers={"Authorization": f"Basic {token}"})
+        return connection.getresponse().status
+
+
+def test_after_a_rotation_the_old_passwords_open_nothing(cluster):
+    host = replica_of(cluster)
+    old = cluster.secrets(host)
+    with cluster.one_session(VIP):
+        said = "".join(cluster.rotate(host).values())
+    cluster.assert_rotated(host, old)
+    new = cluster.secrets(host)
+    assert not [secret for secret in new.values() if secret in said + str(cluster.logs())]
+    for name in cluster.nodes:
+        assert [reload_with(cluster, name, each["api"]) for each in (old, new)] == [401, 202]
+    cluster.assert_streams_begin_anew()
+
+
+@pytest.mark.long
+def test_the_old_password_of_raft_reaches_nobody_so_settings_takes_it_back(cluster):
+    old = cluster.secrets("n1")
+    cluster.rotate("n1", "raft")
+    assert cluster.secrets("n1") | {"raft": old["raft"]} == old
+    before, file = cluster.files(), cluster.dir / "old-password"
+    file.write_text(old["raft"])
+    said = cluster.do("n3", "settings", "set", "--force", "raft.password", "--secret-file", file,
+                      status=1)
+    assert "reaches fewer nodes" in said and cluster.files() == before
+    cluster.wait_for(lambda: cluster.state("n3")["raft"]["peers_up"] == 2, "the witness")
+
+
+@pytest.mark.long
+def test_the_api_gets_another_port_and_login(cluster):
+    address, password = cluster.node("n3").address, cluster.secrets("n3")["api"]
+    for port, typed in ((8009, "007"), (8008, password)):
+        cluster.ctl("settings", "set", f"restapi.listen=*:{port}", "restapi.authentication.password",
+                    f"restapi.connect_address={address}:{port}", on="n3", typed=f"{typed}\n")
+        assert cluster.secrets("n3")["api"] == typed
+        with cluster.net.inside("client"):
+            socket.create_connection((address, port)).close()
+
+
+@pytest.mark.long
+def test_a_stopped_node_and_a_variable_are_named(cluster):
+    cluster.kill_daemon("n3")
+    assert "its next start" in cluster.do("n3", "settings", "set", "log.level=INFO")
+    cluster.wait_for(lambda: "n3 does not answer" in cluster.ctl(
+        "secrets", "rotate", "--check", on="n1", check=False).stderr, "the refusal")
+    usual = cluster.environment
+    cluster.environment = usual | {"PGBATON_RAFT_PASSWORD": cluster.secrets("n3")["raft"],
+                                   "PATRONI_LOG_LEVEL": "INFO"}
+    cluster.recover()
+    cluster.environment, before = usual, cluster.files()
+    with cluster.rotating("n1") as running:
+        assert "variable PGBATON_RAFT_PASSWORD" in running["n3"].communicate(timeout=60)[0]
+    assert "PATRONI_LOG_LEVEL" in cluster.do("n3", "settings", "set", "log.level=ERROR", status=1)
+    assert cluster.files() == before
+    cluster.kill_daemon("n3")
+    cluster.recover()
+
+
+@pytest.mark.long
+def test_passwords_in_files_stay_in_their_files(cluster):
+    folder, old = cluster.dir / "passwords", cluster.secrets("n2")
+    folder.mkdir(mode=0o700)
+    for kind, key in (("raft", "raft"), ("replication", "postgresql.authentication.replication")):
+        (folder / kind).touch(mode=0o600)
+        (folder / kind).write_text(old[kind])
+        cluster.do("n2", "settings", "set", f"{key}.password_file={folder / kind}")
+    cluster.rotate("n1")
+    new = {kind: cluster.secrets("n1")[kind] for kind in ("raft", "replication")}
+    assert {file.name: file.read_text() for file in folder.iterdir()} == new
+    assert not [secret for secret in new.values() if secret in cluster.files()["n2"]]
+    cluster.assert_streams_begin_anew()
+    (folder / "raft").rename(folder / "elsewhere")
+    (folder / "raft").symlink_to("elsewhere")
+    assert "cannot be replaced" in cluster.do("n2", "secrets", "rotate", "--check", status=1)
