@@ -173,7 +173,8 @@ void settings_file_mark(struct settings_file *file, const char *key)
     struct text text;
     const char *marked;
 
-    text_print(line, sizeof line, MARK "%s\n", key);
+    text_init(&text, line, sizeof line);
+    text_addf(&text, MARK "%s\n", key);
     if (strstr(file->text, line) != NULL) {
         return;
     }
