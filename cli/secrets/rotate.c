@@ -35,6 +35,24 @@ static enum status await_turn(struct rotation *rotation, enum turns_pace pace, s
 /* --- The look --- */
 
 /* All members must run, because one daemon after the other is away for a moment. */
+static enum status check_all_run(struct ctl *ctl, struct err *err)
+{
+    struct node *state = NULL;
+
+    if (ctl_get(ctl, "/state", &state, NULL, err) != STATUS_OK) {
+        return err->status;
+    }
+    for (const struct node *at = member_first(state, "members"); at != NULL; at = at->next) {
+        const char *name = member_field(at, "name");
+
+        if (!member_flag(at, "fresh") && !text_equal(name, member_field(state, "name"))) {
+            return ERR(
+                err, REFUSED, "%s does not answer; start it, or remove it from the cluster", name);
+        }
+    }
+    return cluster_check_versions(ctl, FIRST_VERSION, true, "cannot have two passwords", err);
+}
+
 static enum status read_cluster(
     const struct rotation *rotation, struct node **cluster, struct err *err)
 {
@@ -44,9 +62,7 @@ static enum status read_cluster(
 
     if (ctl_get(ctl, "/config", &config, NULL, err) != STATUS_OK ||
         cluster_check_free(config, NULL, err) != STATUS_OK ||
-        cluster_check_versions(ctl, FIRST_VERSION, true, "cannot have two passwords", err) !=
-            STATUS_OK ||
-        ctl_cluster(ctl, NULL, cluster, err) != STATUS_OK) {
+        check_all_run(ctl, err) != STATUS_OK || ctl_cluster(ctl, NULL, cluster, err) != STATUS_OK) {
         return err->status;
     }
     if (member_flag(config, "pause")) {

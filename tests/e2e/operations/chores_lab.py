@@ -118,9 +118,8 @@ class Chores:
         streams = "FROM pg_stat_replication WHERE state = 'streaming'"
         old = {pid for pid, _ in self.sql(None, f"SELECT pid, pg_terminate_backend(pid) {streams}")}
         assert old
-        self.wait_for(
-            lambda: len({pid for pid, in self.sql(None, f"SELECT pid {streams}")} - old) >= len(old),
-            "new streams")
+        query = f"SELECT pid {streams} AND pid <> ALL (%s)"
+        self.wait_for(lambda: len(self.sql(None, query, list(old))) >= len(old), "new streams")
 
     @contextlib.contextmanager
     def one_session(self, address):

@@ -32,9 +32,9 @@ def replica_of(lab):
     ("settings set log.level", "give log.level=VALUE"),
     ("settings set site=a site=b", "given twice"),
     ("settings set vip=nonsense", "stays as it is"),
-    (f"settings set vip={net.SUBNET}3/24", "a machine has"),
+    ("settings set vip={client}/24", "a machine has"),
     ("settings set restapi.certfile=/missing", "stays as it is"),
-    ("settings set restapi.listen=0.0.0.0:5432", "a free port"),
+    ("settings set restapi.listen={client}:8008", "a free port"),
     ("settings set raft.password=for-all-to-read", "--secret-file"),
     ("settings set raft.password", "got no value"),
     ("settings set name=other", "while the node runs"),
@@ -48,6 +48,7 @@ def replica_of(lab):
     (f"secrets rotate --standby {net.SUBNET}3", "two nodes have the address"),
 ])
 def test_bad_input_changes_nothing(cluster, line, words):
+    line = line.format(client=cluster.net.addresses["client"])
     before = cluster.files()
     assert words in cluster.do(cluster.wait_for_primary(), *line.split(), status=1)
     assert cluster.files() == before
@@ -152,7 +153,8 @@ def test_the_old_password_of_raft_reaches_nobody_so_settings_takes_it_back(clust
 def test_the_api_gets_another_port_and_login(cluster):
     address, password = cluster.node("n3").address, cluster.secrets("n3")["api"]
     for port, typed in ((8009, "007"), (8008, password)):
-        cluster.ctl("settings", "set", f"restapi.listen=*:{port}", "restapi.authentication.password",
+        cluster.ctl("settings", "set", f"restapi.listen=*:{port}",
+                    "restapi.authentication.password",
                     f"restapi.connect_address={address}:{port}", on="n3", typed=f"{typed}\n")
         assert cluster.secrets("n3")["api"] == typed
         with cluster.net.inside("client"):
