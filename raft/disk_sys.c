@@ -141,6 +141,18 @@ enum status disk_lock(const char *dir, int *fd, struct err *err)
     return status;
 }
 
+enum status disk_await_lock(const char *dir, int *fd, struct err *err)
+{
+    enum { TRIES = 100, PAUSE_US = 10000 };
+    enum status status = disk_lock(dir, fd, err);
+
+    for (int i = 0; i < TRIES && status == STATUS_REFUSED; i++) {
+        (void)usleep(PAUSE_US); /* A signal only makes the pause shorter. */
+        status = disk_lock(dir, fd, err);
+    }
+    return status;
+}
+
 void disk_unlock(int fd)
 {
     if (fd != -1) {

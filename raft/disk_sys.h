@@ -32,6 +32,10 @@ MUST_CHECK enum status disk_sync_dirs(const char *dir, struct err *err);
 MUST_CHECK enum status disk_lock(const char *dir, int *fd, struct err *err);
 void disk_unlock(int fd); /* -1 is allowed. */
 
+/* disk_lock() that tries for a second. A child of the last daemon shares its lock until that child
+ * runs its own program, which may be after the next daemon has started. */
+MUST_CHECK enum status disk_await_lock(const char *dir, int *fd, struct err *err);
+
 /*
  * Runs `work` in a child process and waits for it. Call it only while this process has one thread.
  * Whatever the child changes in memory is lost.

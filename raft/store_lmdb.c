@@ -746,7 +746,7 @@ enum status store_lmdb_open(
 
     ASSERT(made != NULL);
     *store = NULL;
-    status = disk_lock(settings->dir, &made->lock_fd, err);
+    status = disk_await_lock(settings->dir, &made->lock_fd, err);
     if (status == STATUS_OK) {
         status = disk_try_apart(read_all, &copy, err);
     }
@@ -794,7 +794,7 @@ bool store_lmdb_exists(const char *dir)
 enum status store_lmdb_reset(const char *dir, struct err *err)
 {
     int lock_fd = -1;
-    enum status status = disk_lock(dir, &lock_fd, err);
+    enum status status = disk_await_lock(dir, &lock_fd, err);
 
     if (status == STATUS_OK) {
         status = disk_set_aside(dir, "data.mdb", "data.mdb.damaged", err);
