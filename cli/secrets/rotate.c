@@ -14,6 +14,7 @@
 
 #define FIRST_VERSION "0.6.0" /* That knows next_password. */
 #define POLL_MS       1000
+#define FIRST_LOOK_MS 5000
 #define MEMBERS_MS    60000
 
 static bool is_host(const struct rotation *rotation)
@@ -78,16 +79,25 @@ static enum status read_cluster(
 }
 
 /* A daemon that was just replaced needs a moment to hear all others. */
-static enum status await_cluster(
-    const struct rotation *rotation, struct node **cluster, struct err *err)
+static enum status await_members(
+    const struct rotation *rotation, uint64_t limit_ms, struct node **cluster, struct err *err)
 {
-    struct await await = await_begin(rotation->secrets.ctl, MEMBERS_MS, POLL_MS);
+    struct await await = await_begin(rotation->secrets.ctl, limit_ms, POLL_MS);
 
     while (read_cluster(rotation, cluster, err) != STATUS_OK) {
         await_tell(&await, "Waiting: %s.", err->text);
         if (!await_more(&await)) {
             return err->status;
         }
+    }
+    return STATUS_OK;
+}
+
+static enum status await_cluster(
+    const struct rotation *rotation, struct node **cluster, struct err *err)
+{
+    if (await_members(rotation, MEMBERS_MS, cluster, err) != STATUS_OK) {
+        return err->status;
     }
     return rotation_check_members(rotation, *cluster, err);
 }
@@ -102,7 +112,7 @@ static enum status learn_changes(struct rotation *rotation, struct node **cluste
     }
     /* For --check a guest looks at itself, since no host waits for it. */
     if (is_host(rotation) || rotation->check) {
-        if (read_cluster(rotation, cluster, err) != STATUS_OK) {
+        if (await_members(rotation, FIRST_LOOK_MS, cluster, err) != STATUS_OK) {
             return err->status;
         }
         return rotation_plan(rotation, *cluster, err);
