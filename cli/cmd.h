@@ -30,6 +30,8 @@ ctl_command cmd_restart_daemon;
 ctl_command cmd_upgrade;
 ctl_command cmd_restore;
 ctl_command cmd_reload;
+ctl_command cmd_settings;
+ctl_command cmd_secrets;
 ctl_command cmd_reinit;
 ctl_command cmd_flush;
 ctl_command cmd_ok_to_stop;

@@ -256,6 +256,22 @@ static const struct help {
      "belongs to one node is in the settings file of that node.",
      {"show-config"},
      ONLY_READS},
+    {"settings",
+     "Changes keys in the settings file of this node, and brings them into effect: by a reload, "
+     "or by a new daemon while PostgreSQL runs on. Run it as root on each node that is to change. "
+     "For a secret, give only its key, and the command asks for the value. If the daemon refuses "
+     "the change, the old file comes back.",
+     {"settings set tags.nofailover=true", "settings set --check vip=10.0.0.60/24",
+      "settings unset tags.nofailover"},
+     "Taking a virtual IP (VIP) from the primary ends the sessions there, and the first VIP "
+     "restarts the service. The command asks before either."},
+    {"secrets",
+     "`rotate` makes new passwords while the cluster serves. The names are superuser, "
+     "replication, rewind, api and raft, and the default is all that the cluster has. Run it as "
+     "root on one node, and then as it says on each other node. `repair`, as root on the primary, "
+     "gives the cluster's roles the passwords of the settings again.",
+     {"secrets rotate --check", "secrets rotate --from 10.0.0.1", "secrets repair"},
+     "Your own jobs that use one of the former passwords cannot log in any more."},
     {"edit-config",
      "Changes the configuration that all nodes share, such as ttl, synchronous_mode and "
      "parameters of PostgreSQL. Without options it opens an editor. It shows the difference, and "

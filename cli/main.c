@@ -53,6 +53,8 @@ static const struct command_row {
     {OPERATE, "reload", cmd_reload, "reload the settings of members"},
     {OPERATE, "show-config", cmd_show_config, "print the cluster's configuration"},
     {OPERATE, "edit-config", cmd_edit_config, "change the cluster's configuration"},
+    {OPERATE, "settings", cmd_settings, "change the settings file of this node"},
+    {OPERATE, "secrets", cmd_secrets, "rotate the cluster's passwords, or repair them"},
     {OPERATE, "pause", cmd_pause, "switch automatic failover off"},
     {OPERATE, "resume", cmd_resume, "switch automatic failover on"},
     {OPERATE, "flush", cmd_flush, "cancel a scheduled restart or switchover"},

@@ -84,6 +84,7 @@ struct conf_addresses {
 struct conf_login {
     const char *username;
     const char *password;
+    const char *next_password; /* NULL, unless the password is being changed. */
 };
 
 struct conf_log {
@@ -216,10 +217,11 @@ struct conf_guard {
     int64_t kill_budget_ms; /* CONF_UNSET: it follows from `ttl`. */
 };
 
-/* One database role. All fields except the name are connection options of libpq. */
+/* One database role. Most fields are connection options of libpq. */
 struct conf_user {
     const char *username;
     const char *password;
+    const char *next_password; /* NULL, unless the password is being changed. */
     const char *sslmode;
     const char *sslkey;
     const char *sslpassword;

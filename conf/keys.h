@@ -102,6 +102,9 @@
     X("restapi.authentication.password", "RESTAPI_PASSWORD", SECRET,                               \
       restapi.authentication.password, "", NULL, "secret", RELOAD,                                 \
       "A caller that changes something through the API must give this password.")                  \
+    X("restapi.authentication.next_password", "RESTAPI_NEXT_PASSWORD", SECRET,                     \
+      restapi.authentication.next_password, "", NULL, "secret", RELOAD,                            \
+      "The API also takes this password, while the password is being changed.")                    \
     X("restapi.auth", "", SECRET, restapi.auth, "", NULL, "admin:secret", RELOAD,                  \
       "Name and password in one text, as older files have them.")                                  \
     X("restapi.certfile", "RESTAPI_CERTFILE", TEXT, restapi.certfile, "", NULL,                    \
@@ -367,6 +370,9 @@
       RELOAD, "The name of the role " #who ".")                                                   \
     X("authentication." #who ".password", ENV "_PASSWORD", SECRET, member.password, "", NULL,     \
       "secret", RELOAD, "The password of the role " #who ".")                                     \
+    X("authentication." #who ".next_password", ENV "_NEXT_PASSWORD", SECRET,                      \
+      member.next_password, "", NULL, "secret", RELOAD,                                           \
+      "The daemon tries this one if the password is refused, while that is being changed.")       \
     X("authentication." #who ".sslmode", ENV "_SSLMODE", TEXT, member.sslmode,                    \
       "disable|allow|prefer|require|verify-ca|verify-full", NULL, "prefer", RELOAD,               \
       "The option sslmode of libpq.")                                                             \

@@ -35,6 +35,7 @@ nav:
       - Operate:
           - docs/maintenance.md
           - docs/configure.md
+          - docs/settings.md
           - docs/switchover.md
           - docs/restart.md
           - docs/reboot.md

@@ -46,6 +46,7 @@
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/children_uv.h"
+#include "pgctl/local/service/passwords_uv.h"
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
@@ -121,6 +122,8 @@ static const struct monitor table[] = {
     {.moment = MONITOR_EACH_TICK, .run = children_tick, .forget = children_forget},
     {.moment = MONITOR_EACH_TICK, .run = watch_show_replay},
     {.moment = MONITOR_EACH_TICK, .run = missing_watch_start},
+    {.moment = MONITOR_EACH_TICK, .run = passwords_tick, .forget = passwords_forget,
+     .every_ms = LOCAL_TICK_MS},
     {.moment = MONITOR_EACH_TICK, .run = file_copy_tick, .every_ms = LOCAL_TICK_MS},
     {.moment = MONITOR_EACH_TICK, .run = probe_tick, .forget = probe_forget},
     {.moment = MONITOR_EACH_TICK, .run = archive_tick},

@@ -31,6 +31,7 @@
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/service/hosts_uv.h"
+#include "pgctl/local/service/passwords_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/sql/hostaddr_sys.h"
@@ -192,6 +193,7 @@ enum status local_take_settings(
     keep_rest_command(local, &effective->dynamic.standby_cluster);
     local->dynamic = effective->dynamic;
     local->pg = effective->postgresql;
+    passwords_take_settings(local);
     local->conf_files->dynamic_parameters = effective->parameters;
     local->conf_files->warn = true;
     local->start.let_in_ms = 0;
@@ -962,7 +964,7 @@ static void add_passfile(const struct local *local, struct text *out)
         text_add(out, "*:*:*:");
         quote_passfile(out, or_default(users[i]->username, local_superuser(local)));
         text_add(out, ":");
-        quote_passfile(out, users[i]->password);
+        quote_passfile(out, passwords_choose(local, users[i]));
         text_add(out, "\n");
     }
 }
@@ -1040,6 +1042,23 @@ static void after_keep_passfile(struct local *local, struct job *job)
             "cleaned up regularly is no place for postgresql.pgpass",
             job->files.passfile_path);
     }
+}
+
+static enum status work_write_passfile(struct job *job, struct err *err)
+{
+    return files_write_passfile(&job->files, job->settings.passfile, err);
+}
+
+void local_write_passfile(struct local *local, job_next *next)
+{
+    struct job *job = job_new(local, work_write_passfile, next);
+    bool failed = false;
+
+    job->settings.passfile = print_passfile(local, &failed);
+    if (failed) {
+        (void)ERR(&job->err, FULL, "the password file is too large");
+    }
+    job_submit(job);
 }
 
 void local_keep_passfile(struct local *local)

@@ -104,6 +104,9 @@ void local_conf_include(
  * up. Call this regularly. */
 void local_keep_passfile(struct local *local);
 
+/* Writes only the password file, and does so in any case. */
+void local_write_passfile(struct local *local, job_next *next);
+
 const char *local_superuser(const struct local *local);
 
 /* True if `user`, which is one of the settings, logs in as the superuser's role. Several users of

@@ -27,6 +27,7 @@
 #include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/let_in_uv.h"
+#include "pgctl/local/service/passwords_uv.h"
 #include "pgctl/os/proc_sys.h"
 #include "pgctl/sql/login.h"
 
@@ -148,6 +149,7 @@ enum status connect_here(
     char host[CONF_HOST_MAX];
     struct target target;
 
+    settings.next_password = user->next_password;
     if (!limits.is_like_client) {
         note_own(local->own_sessions, sql);
     }
@@ -243,6 +245,8 @@ enum status connect_there(
         .session = replicates ? NULL : &session, .connect_timeout_ms = LOCAL_QUERY_MS};
     struct target target;
 
+    settings.next_password = user->next_password;
+    settings.logged_in = passwords_note_login;
     set_target(local, upstream->host, upstream->port, user, NULL, &target);
     add_tls(user, &target);
     if (sql_pq_has_require_auth()) {

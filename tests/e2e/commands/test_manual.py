@@ -30,6 +30,7 @@ ELSEWHERE = {
     r"sudo pgbatonctl state load": "test_cli.py",
     r"touch COPY|postgres -D COPY| +-c recovery_target": "test_why.py",
     r"sudo pgbatonctl tls (?!authority)": "test_tls.py",
+    r"sudo pgbatonctl (secrets|settings \w+ (vip|tls))": "test_chores_year.py",
     r"sudo pgbatonctl adopt": "from_patroni.py",
     r"pgbatonctl failover": "pgbackrest.py",
     r"sudo pgbatonctl backup (enable|now)": "recipes.py",
@@ -229,7 +230,7 @@ def test_all_nodes_stop_and_start_again_with_tls_and_a_login(cluster):
     for machine in machines:
         succeed(machine, "systemctl enable --now pgbaton")
     primary, replica, _ = cluster.whole()
-    succeed(replica, line_of("maintenance", "reload") + " --force")
+    succeed(replica, line_of("configure", "reload") + " --force")
     succeed(replica, line_of("replication", "edit-config") + " -s ttl=6 --force")
     address = primary.net.addresses[primary.name]
     succeed(replica, f"curl -sf --cacert /etc/pgbaton/ca.crt https://{address}:8008/primary")
