@@ -148,6 +148,14 @@ void backups_call_history(
         call, "archive/%s/%s/%08" PRIX32 ".history", conf->stanza, backups->archive_id, timeline);
 }
 
+void backups_call_manifest(
+    struct backups_call *call, const struct conf_backup *conf, const char *label)
+{
+    backups_call_begin(call, conf);
+    backups_call_add_each(call, BACKUP_QUIET " --repo=1 repo-get");
+    backups_call_add(call, "backup/%s/%s/backup.manifest", conf->stanza, label);
+}
+
 void backups_call_get_wal(
     struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
     const char *name, const char *path)
@@ -179,9 +187,31 @@ void backups_call_restore(
     /* The user's file may have options for a restore in place. Without them pgBackRest writes only
      * into empty directories, and only into those that the call names. */
     backups_call_add_each(call, "--no-delta --no-link-all --reset-link-map");
-    backups_call_add_each(call, "--reset-tablespace-map-all --reset-db-include --reset-db-exclude");
+    backups_call_add_each(call, "--reset-tablespace-map-all");
+    if (fetch->database != 0) {
+        backups_call_add(call, "--db-include=%" PRIu32, fetch->database);
+    } else {
+        backups_call_add(call, "--reset-db-include");
+    }
+    if (!fetch->excludes) {
+        backups_call_add(call, "--reset-db-exclude");
+    }
     backups_call_add_each(call, "--reset-recovery-option --target-timeline=current");
     backups_call_add_each(call, BACKUP_QUIET " restore");
+}
+
+/* This is the process that an asynchronous archive-get starts. Called directly, it stays our child,
+ * and takes the segments of several timelines. */
+void backups_call_get_batch(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups_fetch *fetch)
+{
+    backups_call_begin(call, conf);
+    backups_call_add(call, "--pg1-path=%s", fetch->data_dir);
+    backups_call_add(call, "--spool-path=%s", fetch->spool_dir);
+    backups_call_add(call, "--lock-path=%s", fetch->spool_dir);
+    add_processes(call, fetch->processors / 2 + 1);
+    backups_call_add_each(call, BACKUP_QUIET " --log-level-file=off");
+    backups_call_add_each(call, "--archive-async archive-get:async");
 }
 
 /* --- Calls that write --- */

@@ -69,6 +69,9 @@ void backups_call_history(
     struct backups_call *call, const struct conf_backup *conf, const struct backups *backups,
     uint32_t timeline);
 
+void backups_call_manifest(
+    struct backups_call *call, const struct conf_backup *conf, const char *label);
+
 /* Fetches a file of the archive to `path`. pgBackRest finds the database by `data_dir`. */
 void backups_call_get_wal(
     struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
@@ -82,9 +85,19 @@ struct backups_fetch {
     const char *data_dir;
     const char *spool_dir;
     uint64_t processors; /* Of this machine; 0: the user's process-max holds. */
+    uint32_t database;   /* The OID of the only one that is not built in; 0: all. */
+    bool excludes;       /* The caller adds --db-exclude. */
 };
 
 void backups_call_restore(
+    struct backups_call *call, const struct conf_backup *conf, const struct backups_fetch *fetch);
+
+#define BACKUPS_BATCH_MAX    16
+#define BACKUPS_SPOOL_FORMAT "%s/archive/%s/in" /* With `spool_dir` and the stanza. */
+
+/* Begins a call that fetches segments into that directory, which must exist. Add their names in
+ * order. It stops at one that is missing, and its exit status does not tell which have arrived. */
+void backups_call_get_batch(
     struct backups_call *call, const struct conf_backup *conf, const struct backups_fetch *fetch);
 
 /* --- Calls that write --- */

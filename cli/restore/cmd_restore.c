@@ -16,6 +16,7 @@
 #include "cli/prompt_sys.h"
 #include "cli/restore/change.h"
 #include "cli/restore/coming_sys.h"
+#include "cli/restore/list_drops_sys.h"
 #include "cli/restore/plan_sys.h"
 #include "cli/restore/serving_sys.h"
 #include "cli/restore/sets_sys.h"
@@ -27,18 +28,23 @@
 #define MEMBERS_MS 20000
 #define POLL_MS    200
 
+#define DATABASE_BYTES_MAX 63
+
 /* Beside the exit statuses. */
 #define BEGIN_ANEW (-1)
 
 struct request {
     const char *to;
     const char *into;
+    const char *database;
+    const char *since;
     const char *port;
     const char *stanza;
     const char *repository;
     const char *timeline;
     const char *cluster;
     bool only_check;
+    bool list_drops;
     bool undo;
     bool done;
     bool force;
@@ -177,6 +183,67 @@ static int find_stanza(const struct request *request, struct restore *restore)
 
 /* --- A copy, or the whole cluster --- */
 
+/* For work that leaves the cluster as it is, and so does not need it. */
+static int go_beside(const struct request *request, struct restore *restore, const char *work)
+{
+    struct err err;
+
+    restore->recovery.use = RECOVERY_COPY;
+    if (restore->recovery.live == NULL ||
+        ask_cluster(restore, request->cluster, &err) == STATUS_OK) {
+        return CTL_OK;
+    }
+    if (request->cluster != NULL && !text_equal(request->cluster, restore->node.file.conf.scope)) {
+        return ctl_fail(&err);
+    }
+    (void)printf("The %s is made without the cluster: %s\n", work, err.text);
+    return CTL_OK;
+}
+
+static int make_list(const struct request *request, struct restore *restore)
+{
+    struct recovery *recovery = &restore->recovery;
+    struct err err;
+
+    if (recovery_read_time("--since", request->since, &recovery->target, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (read_number("--timeline", request->timeline, UINT32_MAX, &recovery->plan.line) != CTL_OK ||
+        go_beside(request, restore, "list") != CTL_OK || find_stanza(request, restore) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    return list_drops(restore);
+}
+
+static void match_database(void *owner, uint32_t oid, const char *name)
+{
+    struct recovery *recovery = owner;
+
+    (void)oid;
+    recovery->plan.serves_database |= text_equal(name, recovery->database);
+}
+
+static enum status look_for_database(struct restore *restore, struct err *err)
+{
+    (void)err;
+    serving_each_database(restore, match_database, &restore->recovery);
+    return STATUS_OK;
+}
+
+static int take_database(const struct request *request, struct restore *restore)
+{
+    if (request->database == NULL) {
+        return CTL_OK;
+    }
+    if (request->database[0] == '\0' || strlen(request->database) > DATABASE_BYTES_MAX) {
+        return ctl_error(
+            "--database: give a name of 1 to %d bytes, not \"%s\"", DATABASE_BYTES_MAX,
+            request->database);
+    }
+    restore->recovery.database = request->database;
+    return serving_as_owner(restore, look_for_database);
+}
+
 static int make_copy(const struct request *request, struct restore *restore)
 {
     uint16_t port = (uint16_t)restore->recovery.port;
@@ -188,14 +255,9 @@ static int make_copy(const struct request *request, struct restore *restore)
         return ctl_error("--into: give a whole path of a new directory, not \"%s\"", request->into);
     }
     dirs_copy_path(dir, request->into);
-    restore->recovery.use = RECOVERY_COPY;
-    if (restore->recovery.live != NULL &&
-        ask_cluster(restore, request->cluster, &err) != STATUS_OK) {
-        if (request->cluster != NULL &&
-            !text_equal(request->cluster, restore->node.file.conf.scope)) {
-            return ctl_fail(&err);
-        }
-        (void)printf("The copy is made without the cluster: %s\n", err.text);
+    if (go_beside(request, restore, "copy") != CTL_OK ||
+        take_database(request, restore) != CTL_OK) {
+        return CTL_FAILED;
     }
     while (listen_open("127.0.0.1", port, 1, &sockets, &err) != STATUS_OK) {
         if (request->port != NULL || ++port == FIRST_PORT + PORT_TRIES) {
@@ -383,7 +445,7 @@ static int run(struct ctl *ctl, const struct request *request)
 {
     static struct restore restore;
     struct recovery *recovery = &restore.recovery;
-    const bool is_whole = request->into == NULL;
+    const bool is_whole = request->into == NULL && !request->list_drops;
     struct err err;
 
     restore.ctl = ctl;
@@ -393,6 +455,9 @@ static int run(struct ctl *ctl, const struct request *request)
     if (read_node(&restore, is_whole) != CTL_OK ||
         (is_whole && find_cluster(&restore, request->cluster) != CTL_OK)) {
         return CTL_FAILED;
+    }
+    if (request->list_drops) {
+        return make_list(request, &restore);
     }
     if (restore.operation.is_recalled) {
         const int status = look_for_earlier_run(request, &restore);
@@ -422,21 +487,42 @@ static int run(struct ctl *ctl, const struct request *request)
     return is_whole ? go_back(request, &restore) : make_copy(request, &restore);
 }
 
+static bool fits_together(const struct request *request)
+{
+    if ((request->to != NULL) + request->list_drops + request->undo + request->done != 1) {
+        return false;
+    }
+    if (request->list_drops) {
+        return request->into == NULL && request->port == NULL && !request->only_check;
+    }
+    if (request->to == NULL && (request->into != NULL || request->timeline != NULL)) {
+        return false;
+    }
+    return request->into != NULL || (request->port == NULL && request->repository == NULL);
+}
+
 int cmd_restore(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "restore --to TIME|--undo|--done [OPTION]... [CLUSTER]";
+    static const char usage[] =
+        "restore --to TIME|--list-drops|--undo|--done [OPTION]... [CLUSTER]";
     struct request request = {.to = NULL};
+    struct options_list databases = {.count = 0};
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "to", 0, &request.to, "TIME", "as \"2026-08-01 03:00:00+02:00\", an LSN, or latest"),
         OPTION_VALUE(
             "into", 0, &request.into, "DIR", "start a copy there, and leave the cluster as it is"),
+        OPTION_LIST("database", 0, &databases, "NAME", "fetch only this one for the copy"),
         OPTION_VALUE(
             "port", 0, &request.port, "PORT", "of the copy; else a free one from 15432 on"),
+        OPTION_FLAG(
+            "list-drops", 0, &request.list_drops,
+            "show each DROP and TRUNCATE, with a value for --to"),
+        OPTION_VALUE("since", 0, &request.since, "TIME", "where --list-drops begins"),
         OPTION_VALUE("stanza", 0, &request.stanza, "NAME", "of pgBackRest, if you have set it up"),
         OPTION_VALUE(
             "repository", 0, &request.repository, "DIR",
-            "of the backups, for --into on any machine"),
+            "of the backups, on a machine that is no node"),
         OPTION_VALUE(
             "timeline", 0, &request.timeline, "NUMBER",
             "follow this one, and not the one that served"),
@@ -444,6 +530,9 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG("undo", 0, &request.undo, "go back to the data from before the last restore"),
         OPTION_FLAG("done", 0, &request.done, "remove the data that restores have kept"),
         OPTION_FLAG("force", 0, &request.force, "do not ask whether this is meant"),
+        /* These abbreviations are older than --database and --since. */
+        OPTION_FLAG("d", 0, &request.done, NULL),
+        OPTION_VALUE("s", 0, &request.stanza, "NAME", NULL),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
@@ -453,11 +542,23 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
             "--to: put the whole time in quotes, as in --to '%s %s%s%s'", request.to, call.words[0],
             call.count > 1 ? " " : "", call.count > 1 ? call.words[1] : "");
     }
-    if (!call.ok || call.count > 1 || (request.to != NULL) + request.undo + request.done != 1 ||
-        (request.to == NULL && (request.into != NULL || request.timeline != NULL)) ||
-        (request.into == NULL && (request.port != NULL || request.repository != NULL))) {
+    if (call.ok && request.since != NULL && call.count > 0 && strchr(call.words[0], ':') != NULL) {
+        return ctl_error("--since: put the whole time in quotes, as in --since '2026-08-01 03:00'");
+    }
+    if (!call.ok || call.count > 1 || !fits_together(&request)) {
         return ctl_call_usage(&call, usage);
     }
+    if (request.list_drops != (request.since != NULL)) {
+        return ctl_error("give --list-drops and --since together, as in --list-drops --since "
+                         "'2026-08-01 03:00'");
+    }
+    if (databases.count > 0 && request.into == NULL) {
+        return ctl_error("--database works only for a copy: give it with --to and --into");
+    }
+    if (databases.count > 1) {
+        return ctl_error("--database: give one database, or leave the option out for all");
+    }
+    request.database = databases.values[0];
     request.cluster = call.words[0];
     return run(ctl, &request);
 }

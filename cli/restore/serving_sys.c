@@ -121,6 +121,21 @@ enum status serving_ask_timeline(const struct restore *restore, uint32_t *timeli
     return status;
 }
 
+void serving_each_database(const struct restore *restore, serving_visitor *visit, void *owner)
+{
+    struct query *query;
+    struct err err; /* serving_archive() tells of a primary that does not answer. */
+
+    if (ask(restore, "SELECT oid, datname FROM pg_database", &query, &err) == STATUS_OK) {
+        for (uint32_t row = 0; row < query_row_count(query); row++) {
+            const uint32_t oid = (uint32_t)strtoul(query_value(query, row, 0), NULL, 10);
+
+            visit(owner, oid, query_value(query, row, 1));
+        }
+    }
+    query_close(query);
+}
+
 enum status serving_tell_slots(const struct restore *restore, struct err *err)
 {
     static const char sql[] =

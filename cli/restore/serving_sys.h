@@ -23,6 +23,10 @@ void serving_await_backlog(const struct restore *restore);
 MUST_CHECK enum status serving_ask_timeline(
     const struct restore *restore, uint32_t *timeline, struct err *err);
 
+/* Calls `visit` for each of its databases, and for none if it does not answer. */
+typedef void serving_visitor(void *owner, uint32_t oid, const char *name);
+void serving_each_database(const struct restore *restore, serving_visitor *visit, void *owner);
+
 /* Prints what becomes of its logical slots and its subscriptions. */
 MUST_CHECK enum status serving_tell_slots(const struct restore *restore, struct err *err);
 

@@ -13,7 +13,7 @@
 #define YEAR_2000_US UINT64_C(946684800000000)
 
 static const struct wal_shape shape = {.segment_bytes = 4 * PAGE_BYTES, .page_bytes = PAGE_BYTES};
-static uint8_t wal[4 * STOP_RECORD_BYTES];
+static uint8_t wal[4 * RECORDS_KEPT_BYTES];
 static uint64_t places[16]; /* Of the records of the story. */
 
 static uint64_t add(uint64_t lsn, uint8_t *record, uint32_t bytes)
@@ -23,6 +23,9 @@ static uint64_t add(uint64_t lsn, uint8_t *record, uint32_t bytes)
         if (lsn % PAGE_BYTES == 0) {
             memcpy(&wal[lsn + 8], &lsn, sizeof lsn);
             memcpy(&wal[lsn + 16], &(uint32_t){i == 0 ? 0 : bytes - i}, sizeof bytes);
+            if (lsn % shape.segment_bytes == 0) {
+                memcpy(&wal[lsn + 32], &shape, sizeof shape);
+            }
             lsn = wal_record_begin(lsn, shape);
         }
         wal[lsn++] = record[i];
@@ -47,14 +50,14 @@ static void search_in(const char *story, uint32_t shift, struct stop_search *sea
         {0,    5 }
     };
     static const uint32_t address[] = {1664, 0, 1262, 0};
-    static uint8_t record[2 * STOP_RECORD_BYTES];
+    static uint8_t record[2 * RECORDS_KEPT_BYTES];
     uint64_t lsn = shape.segment_bytes;
 
     memset(wal, 0, sizeof wal);
     for (size_t i = 0; story[i] != '\0'; i++) {
         const bool has_block = story[i] == 'M' || story[i] == 'O';
         const uint32_t at = has_block ? 44 : 24;
-        const uint32_t bytes = story[i] == 'L' ? STOP_RECORD_BYTES + 999 : 8 + shift;
+        const uint32_t bytes = story[i] == 'L' ? RECORDS_KEPT_BYTES + 999 : 8 + shift;
 
         memset(record, 0, sizeof record);
         record[4] = story[i] == 'D' || story[i] == 'A' ? DROPPER : 0;
@@ -117,11 +120,34 @@ static void test_a_tablespace_counts_up_to_the_first_later_commit(void **state)
     }
 }
 
+static uint32_t count_held_segments(const char *story, uint32_t shift)
+{
+    struct stop_search search = {.until_lsn = 0};
+    uint32_t count = 0;
+
+    search_in(story, shift, &search);
+    for (uint64_t lsn = shape.segment_bytes; lsn <= search.last_lsn; lsn += shape.segment_bytes) {
+        count += records_may_create_tablespace(&wal[lsn], shape.segment_bytes) ? 1 : 0;
+    }
+    return count;
+}
+
+static void test_one_segment_alone_shows_a_tablespace_wherever_it_is_cut(void **state)
+{
+    (void)state;
+    for (uint32_t shift = 0; shift < shape.segment_bytes; shift++) {
+        assert_int_equal(count_held_segments("CTC", shift), 1);
+        assert_int_equal(count_held_segments("CMC", shift), 0);
+    }
+    assert_true(records_may_create_tablespace(wal, shape.segment_bytes)); /* It has no header. */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_a_drop_that_is_under_way_is_worth_later_commits),
         cmocka_unit_test(test_a_tablespace_counts_up_to_the_first_later_commit),
+        cmocka_unit_test(test_one_segment_alone_shows_a_tablespace_wherever_it_is_cut),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

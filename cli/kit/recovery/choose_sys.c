@@ -6,12 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/line.h"
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/number.h"
 #include "cli/kit/recovery/fetch_sys.h"
 #include "cli/kit/recovery/scan_sys.h"
+#include "cli/kit/recovery/subset_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/repository/archive_sys.h"
 #include "pgctl/format/history.h"
@@ -350,11 +352,8 @@ static enum status take_verdict(
     UNREACHABLE();
 }
 
-static enum status choose(struct choice *choice, struct err *err)
+static enum status take_stanza(struct choice *choice, struct err *err)
 {
-    struct recovery_plan *plan = &choice->recovery->plan;
-    struct backups_plan found = {.verdict = BACKUPS_NO_BACKUP};
-
     if (!choice->backups.has_stanza) {
         return ERR(
             err, NOT_FOUND,
@@ -365,7 +364,15 @@ static enum status choose(struct choice *choice, struct err *err)
     if (choice->recovery->live != NULL) {
         choice->backups.segment_bytes = choice->control.segment_bytes;
     }
-    if (make_plan(choice, &found, err) != STATUS_OK) {
+    return STATUS_OK;
+}
+
+static enum status choose(struct choice *choice, struct err *err)
+{
+    struct recovery_plan *plan = &choice->recovery->plan;
+    struct backups_plan found = {.verdict = BACKUPS_NO_BACKUP};
+
+    if (take_stanza(choice, err) != STATUS_OK || make_plan(choice, &found, err) != STATUS_OK) {
         return err->status;
     }
     plan->timeline = found.present;
@@ -397,21 +404,31 @@ static enum status doubt_verification(struct choice *choice, struct err *err)
     return choose(choice, err);
 }
 
-enum status recovery_plan(struct recovery *recovery, struct err *err)
+/* After a success call backups_free(). */
+static enum status read_repository(struct choice *choice, struct err *err)
 {
-    struct choice choice = {.recovery = recovery, .repository.backup = recovery->backup};
-    enum status status;
+    struct recovery *recovery = choice->recovery;
 
     if (recovery->plan.major == 0) {
         recovery->plan.has_primary = recovery->plan.timeline != 0;
         recovery->plan.is_named = recovery->plan.line != 0;
         recovery_tell_target(recovery);
     }
-    if ((recovery->live != NULL &&
-         server_read_control(recovery->programs, recovery->live, &choice.control, err) !=
-             STATUS_OK) ||
-        repository_read(&choice.repository, &choice.backups, err) != STATUS_OK) {
+    if (recovery->live != NULL &&
+        server_read_control(recovery->programs, recovery->live, &choice->control, err) !=
+            STATUS_OK) {
         return err->status;
+    }
+    return repository_read(&choice->repository, &choice->backups, err);
+}
+
+enum status recovery_plan(struct recovery *recovery, struct err *err)
+{
+    struct choice choice = {.recovery = recovery, .repository.backup = recovery->backup};
+    enum status status = read_repository(&choice, err);
+
+    if (status != STATUS_OK) {
+        return status;
     }
     status = choose(&choice, err);
     if (status == STATUS_NOT_FOUND && choice.backups.verified.words[0] != '\0') {
@@ -419,6 +436,9 @@ enum status recovery_plan(struct recovery *recovery, struct err *err)
     }
     free_histories(&choice);
     backups_free(&choice.backups);
+    if (status == STATUS_OK && recovery->database != NULL) {
+        status = subset_plan(recovery, err);
+    }
     return status;
 }
 
@@ -438,4 +458,124 @@ enum status recovery_fall_back(struct recovery *recovery, struct err *err)
     plan->label[0] = '\0';
     plan->last_lsn = 0;
     return recovery_plan(recovery, err);
+}
+
+/* --- The survey --- */
+
+static uint64_t know_no_commit(void *owner, const struct backups_plan *found)
+{
+    (void)owner;
+    (void)found;
+    return 0;
+}
+
+/* Each backup behind a gap begins a span. `last` is the plan for the end of the archive. */
+static void find_spans(
+    struct choice *choice, const struct backups_item *first, const struct backups_plan *last,
+    struct recovery_survey *survey)
+{
+    const uint32_t segment_bytes = choice->backups.segment_bytes;
+    uint64_t end_lsn = 0;
+
+    survey->spans = calloc(choice->backups.count, sizeof *survey->spans);
+    ASSERT(survey->spans != NULL);
+    list(choice, 0, backups_segment_lsn(first->start_segment, segment_bytes), UINT64_MAX);
+    for (const struct backups_item *backup = first; backup <= last->backup; backup++) {
+        const uint64_t lsn = backups_segment_lsn(backup->start_segment, segment_bytes);
+        struct backups_reach reach;
+
+        if (lsn < end_lsn || backup->is_broken || backup->system_id != first->system_id ||
+            !backups_lead_to(backup, last->timeline, last->history)) {
+            continue;
+        }
+        reach = backups_reach(
+            choice->source.archive, backup, last->timeline, last->history, !last->lacks_history);
+        if (reach.is_consistent) {
+            end_lsn = reach.end.lsn;
+            survey->spans[survey->count++] = (struct recovery_span){
+                lsn, backup->stop_lsn, end_lsn, reach.has_gap || last->verdict == BACKUPS_GAP};
+        }
+    }
+}
+
+static void tell_survey(const struct recovery *recovery, const struct backups_plan *first)
+{
+    const struct backups_left left =
+        line_at(first->history, first->timeline, recovery->target.wall_ms);
+    char time[WHEN_SIZE];
+
+    if (first->verdict == BACKUPS_TOO_EARLY) {
+        (void)printf(
+            "The backups of timeline %" PRIu32
+            " reach back only to %s, so the search begins there\n",
+            first->timeline,
+            recovery_print_time(recovery, recovery->plan.first_wall_ms * 1000, time));
+    }
+    if (left.timeline != first->timeline) {
+        (void)printf(
+            "A restore has abandoned a timeline since then. For its commits add --timeline %" PRIu32
+            "\n",
+            left.timeline);
+    }
+}
+
+static enum status survey_archive(
+    struct choice *choice, struct recovery_survey *survey, struct err *err)
+{
+    struct recovery *recovery = choice->recovery;
+    struct backups_target target = {.kind = BACKUPS_TO_LATEST, .timeline = recovery->plan.line};
+    struct backups_plan first;
+    struct backups_plan last;
+
+    choice->source = make_source(choice);
+    choice->source.archive = choice->archive.listed;
+    choice->source.find_commit_us = know_no_commit;
+    last = backups_plan(&choice->source, &target);
+    if (last.backup == NULL) {
+        return take_verdict(choice, &last, err);
+    }
+    target.kind = BACKUPS_TO_TIME;
+    target.wall_us = recovery->target.wall_us;
+    target.timeline = last.timeline;
+    first = backups_plan(&choice->source, &target);
+    ASSERT(first.backup != NULL); /* The line has at least that of `last`. */
+    take_way(choice, &first);
+    recovery->plan.major = first.backup->major;
+    text_copy_cut(recovery->plan.label, sizeof recovery->plan.label, first.backup->label);
+    text_copy_cut(survey->last_label, sizeof survey->last_label, last.backup->label);
+    tell_survey(recovery, &first);
+    find_spans(choice, first.backup, &last, survey);
+    return STATUS_OK;
+}
+
+enum status recovery_survey(
+    struct recovery *recovery, struct recovery_survey *survey, struct err *err)
+{
+    struct choice choice = {.recovery = recovery, .repository.backup = recovery->backup};
+    const struct err *failures[] = {&choice.listing_failure, &choice.history_failure};
+    enum status status = read_repository(&choice, err);
+
+    *survey = (struct recovery_survey){.count = 0};
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (take_stanza(&choice, err) != STATUS_OK ||
+        repository_open_archive(&choice.repository, &choice.backups, &choice.archive, err) !=
+            STATUS_OK ||
+        survey_archive(&choice, survey, err) != STATUS_OK) {
+        status = err->status;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(failures); i++) {
+        if (failures[i]->status != STATUS_OK) {
+            *err = *failures[i];
+            status = err->status;
+        }
+    }
+    if (status != STATUS_OK) {
+        free(survey->spans);
+    }
+    repository_close_archive(&choice.archive);
+    free_histories(&choice);
+    backups_free(&choice.backups);
+    return status;
 }

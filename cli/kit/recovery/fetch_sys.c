@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "backup/pgbackrest/info_yaml.h"
+#include "backup/pgbackrest/manifest.h"
 #include "backup/pgbackrest/output.h"
+#include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/kit/await.h"
@@ -31,13 +33,30 @@ struct call {
     struct await progress;
     struct backups_call words;
     bool retries;
-    uint32_t map_count; /* So many of `maps` come before the last word. */
+    /* These come before the last word. They can be more and longer than `words` takes. */
+    char **options;
+    size_t option_count;
     struct text output;
     struct text errors;
 };
 
-/* These options can be longer than all that a struct backups_call takes. */
-static char maps[FETCH_TABLESPACES_MAX][2 * DIRS_PATH_SIZE];
+static void add_option(struct call *call, const char *option)
+{
+    char **grown = realloc(call->options, (call->option_count + 1) * sizeof *grown);
+    char *copy = strdup(option);
+
+    ASSERT(grown != NULL && copy != NULL);
+    grown[call->option_count++] = copy;
+    call->options = grown;
+}
+
+static void free_options(struct call *call)
+{
+    for (size_t i = 0; i < call->option_count; i++) {
+        free(call->options[i]);
+    }
+    free(call->options);
+}
 
 static struct call begin_call(const struct recovery *recovery)
 {
@@ -54,7 +73,9 @@ static void tell_progress(void *argument)
 {
     struct call *call = argument;
 
-    if (await_is_late(&call->progress)) {
+    if (call->recovery->plan.part == RECOVERY_NONE) {
+        await_tell(&call->progress, "Fetching the control file and the shared catalogs");
+    } else if (await_is_late(&call->progress)) {
         (void)printf(
             "%" PRIu64 " of %" PRIu64 " MB are restored\n",
             links_used_bytes(call->recovery->dir) / MB, call->recovery->plan.bytes / MB);
@@ -86,7 +107,7 @@ static enum status judge(const struct call *call, int code, struct err *err)
 
 static enum status run_call(struct call *call, bool is_long, struct err *err)
 {
-    const char *argv[BACKUPS_CALL_WORDS_MAX + FETCH_TABLESPACES_MAX + 1] = {NULL};
+    const char **argv = calloc(BACKUPS_CALL_WORDS_MAX + call->option_count + 1, sizeof *argv);
     const uint32_t last = call->words.count - 1;
     const struct run run = {
         .argv = argv,
@@ -96,23 +117,38 @@ static enum status run_call(struct call *call, bool is_long, struct err *err)
         .errors = &call->errors,
         .tick = is_long ? tell_progress : NULL,
     };
+    int code;
 
+    ASSERT(argv != NULL);
     if (call->words.overflow) {
+        free(argv);
         return ERR(err, INVALID, "the paths are too long for a command of pgBackRest");
     }
     backups_call_list(&call->words, argv);
-    argv[last + call->map_count] = argv[last];
-    for (uint32_t i = 0; i < call->map_count; i++) {
-        argv[last + i] = maps[i];
+    argv[last + call->option_count] = argv[last];
+    for (size_t i = 0; i < call->option_count; i++) {
+        argv[last + i] = call->options[i];
     }
-    return judge(call, call->retries ? retry_run(&run, err) : run_process(&run, err), err);
+    code = call->retries ? retry_run(&run, err) : run_process(&run, err);
+    free(argv);
+    return judge(call, code, err);
+}
+
+enum status fetch_wal_to(
+    const struct recovery *recovery, const char *data, const char *name, const char *path,
+    struct err *err)
+{
+    struct call call = begin_call(recovery);
+
+    call.retries = true;
+    backups_call_get_wal(&call.words, &recovery->backup, data, name, path);
+    return run_call(&call, false, err);
 }
 
 enum status fetch_wal(
     const struct recovery *recovery, const char *data, const char *name, char **bytes,
     size_t *length, struct err *err)
 {
-    struct call call = begin_call(recovery);
     char dir[] = "/tmp/" PRODUCT_NAME ".XXXXXX";
     char path[LINKS_FILE_SIZE];
     enum status status;
@@ -122,9 +158,7 @@ enum status fetch_wal(
         return ERR(err, IO, "could not make a directory in /tmp: %s", strerror(errno));
     }
     (void)snprintf(path, sizeof path, "%s/wal", dir);
-    call.retries = true;
-    backups_call_get_wal(&call.words, &recovery->backup, data, name, path);
-    status = run_call(&call, false, err);
+    status = fetch_wal_to(recovery, data, name, path, err);
     status =
         status != STATUS_OK ? status : file_read_alloc(path, SEGMENT_BYTES_MAX, bytes, length, err);
     if (file_remove_tree(dir, &why) != STATUS_OK) {
@@ -151,11 +185,10 @@ static enum status match_tablespace(const struct link *link, void *context, stru
 }
 
 static enum status read_tablespaces(
-    const struct node *info, struct fetch_tablespaces *tablespaces, struct err *err)
+    const struct node *list, struct fetch_tablespaces *tablespaces, struct err *err)
 {
-    const struct node *backups = info->first == NULL ? NULL : tree_child(info->first, "backup");
-    const struct node *list = backups == NULL ? NULL : tree_child(backups->first, "tablespace");
-
+    tablespaces->count = 0;
+    tablespaces->newer[0] = '\0';
     if (list == NULL) {
         return ERR(
             err, INVALID,
@@ -174,44 +207,74 @@ static enum status read_tablespaces(
     return STATUS_OK;
 }
 
-static enum status ask_for_tablespaces(
-    const struct recovery *recovery, struct fetch_tablespaces *tablespaces, struct err *err)
+static enum status ask_for_details(
+    const struct recovery *recovery, struct node **info, struct err *err)
 {
     static char memory[BACKUPS_JSON_MAX];
     struct call call = begin_call(recovery);
-    struct node *info = NULL;
+    const char *answer;
     struct tree tree;
-    enum status status;
 
-    tablespaces->count = 0;
-    tablespaces->newer[0] = '\0';
     tree_init(&tree, memory, sizeof memory);
     backups_call_info(&call.words, &recovery->backup, recovery->plan.label);
-    status = run_call(&call, false, err);
-    if (status == STATUS_OK) {
-        const char *answer = backups_skip_warnings(call.output.data);
-
-        status = tree_json_parse(&tree, answer, strlen(answer), &info, err);
+    if (run_call(&call, false, err) != STATUS_OK) {
+        return err->status;
     }
-    return status != STATUS_OK ? status : read_tablespaces(info, tablespaces, err);
+    answer = backups_skip_warnings(call.output.data);
+    return tree_json_parse(&tree, answer, strlen(answer), info, err);
 }
 
 /* pgBackRest reads the whole manifest for each answer. A backup never changes, and a command
  * restores from one stanza, so the last answer is kept. */
+static enum status find_detail(
+    const struct recovery *recovery, const char *key, const struct node **detail, struct err *err)
+{
+    static char label[sizeof recovery->plan.label];
+    static struct node *info;
+    const struct node *backup = NULL;
+
+    if (label[0] == '\0' || !text_equal(label, recovery->plan.label)) {
+        label[0] = '\0';
+        if (ask_for_details(recovery, &info, err) != STATUS_OK) {
+            return err->status;
+        }
+        text_copy_cut(label, sizeof label, recovery->plan.label);
+    }
+    if (info != NULL && info->first != NULL) {
+        backup = member_first(info->first, "backup");
+    }
+    *detail = backup == NULL ? NULL : tree_child(backup, key);
+    return STATUS_OK;
+}
+
+enum status fetch_find_databases(
+    const struct recovery *recovery, const struct node **first, struct err *err)
+{
+    const struct node *list = NULL;
+
+    if (find_detail(recovery, "database-ref", &list, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (list == NULL) {
+        return ERR(
+            err, INVALID,
+            "pgBackRest does not list the databases of the backup %s; `" CTL_NAME
+            " backup verify` tells whether it is damaged",
+            recovery->plan.label);
+    }
+    *first = list->first;
+    return STATUS_OK;
+}
+
 enum status fetch_find_tablespaces(
     const struct recovery *recovery, struct fetch_tablespaces *tablespaces, struct err *err)
 {
-    static struct fetch_tablespaces known;
-    static char label[sizeof recovery->plan.label];
+    const struct node *list = NULL;
 
-    if (label[0] == '\0' || !text_equal(label, recovery->plan.label)) {
-        if (ask_for_tablespaces(recovery, tablespaces, err) != STATUS_OK) {
-            return err->status;
-        }
-        known = *tablespaces;
-        text_copy_cut(label, sizeof label, recovery->plan.label);
+    if (find_detail(recovery, "tablespace", &list, err) != STATUS_OK ||
+        read_tablespaces(list, tablespaces, err) != STATUS_OK) {
+        return err->status;
     }
-    *tablespaces = known;
     return recovery->live == NULL ? STATUS_OK
                                   : links_each(recovery->live, match_tablespace, tablespaces, err);
 }
@@ -239,8 +302,8 @@ static enum status move_up(const char *path, const char *name, void *context, st
     return file_rename(path, recovery_path(context, name), err);
 }
 
-/* 0 if the user has a process-max. If the question fails, the restore itself says why. */
-static uint64_t count_processors(const struct recovery *recovery)
+/* If the question fails, the restore itself says why. */
+uint64_t fetch_count_processors(const struct recovery *recovery, const char *command)
 {
     const struct repository repository = {.backup = recovery->backup};
     struct backups_call call;
@@ -248,7 +311,7 @@ static uint64_t count_processors(const struct recovery *recovery)
     struct err err;
     bool is_unset;
 
-    backups_call_option(&call, &recovery->backup, "restore", "process-max");
+    backups_call_option(&call, &recovery->backup, command, "process-max");
     is_unset = repository_run(&repository, &call, &help, &err) == STATUS_OK &&
                backups_find_own_value(help) == NULL;
     free(help);
@@ -257,42 +320,71 @@ static uint64_t count_processors(const struct recovery *recovery)
 
 static void map_tablespace(struct call *call, const struct fetch_tablespace *item)
 {
-    struct text map;
-
-    text_init(&map, maps[call->map_count++], sizeof maps[0]);
     if (call->recovery->use == RECOVERY_COPY) {
-        text_addf(
-            &map, MAP_OPTION "%s=%s/tablespace-%s", item->oid, call->recovery->dir, item->oid);
+        add_option(
+            call,
+            DIRS_PATH(MAP_OPTION "%s=%s/tablespace-%s", item->oid, call->recovery->dir, item->oid));
     } else {
-        text_addf(&map, MAP_OPTION "%s=%s" RESTORE_NEW, item->oid, item->place);
+        add_option(call, DIRS_PATH(MAP_OPTION "%s=%s" RESTORE_NEW, item->oid, item->place));
     }
 }
 
-enum status fetch_backup(struct recovery *recovery, struct err *err)
+static bool is_built_in(const struct node *database)
+{
+    return backups_is_built_in(
+        member_field(database, "name"), (uint32_t)member_number(database, "oid"));
+}
+
+/* pgBackRest has no option for "only the built-in databases", so then each other one is named. */
+static void select_databases(
+    struct call *call, const struct node *first, struct backups_fetch *fetch)
+{
+    const struct recovery_plan *plan = &call->recovery->plan;
+
+    for (const struct node *at = first; at != NULL; at = at->next) {
+        if (member_number(at, "oid") == plan->database_oid && !is_built_in(at)) {
+            fetch->database = plan->database_oid;
+            return;
+        }
+    }
+    for (const struct node *at = first; at != NULL; at = at->next) {
+        if (plan->part == RECOVERY_NONE || !is_built_in(at)) {
+            add_option(call, DIRS_PATH("--db-exclude=%" PRIu64, member_number(at, "oid")));
+            fetch->excludes = true;
+        }
+    }
+}
+
+static enum status restore_into(struct recovery *recovery, const char *data, struct err *err)
 {
     static struct fetch_tablespaces tablespaces;
-    const bool is_copy = recovery->use == RECOVERY_COPY;
-    /* A copy has its tablespaces in its data directory, which pgBackRest would refuse. */
-    const char *data =
-        LINKS_PATH("%s%s", recovery->dir, is_copy ? "/" PRODUCT_NAME ".fetched" : "");
-    const struct backups_fetch fetch = {
+    struct backups_fetch fetch = {
         .label = recovery->plan.label,
         .data_dir = data,
         .spool_dir = LINKS_PATH("%s/no-spool", recovery->dir),
-        .processors = count_processors(recovery),
+        .processors = fetch_count_processors(recovery, "restore"),
     };
+    const struct node *databases = NULL;
     struct call call;
+    enum status status;
 
-    if (fetch_find_tablespaces(recovery, &tablespaces, err) != STATUS_OK) {
+    if (fetch_find_tablespaces(recovery, &tablespaces, err) != STATUS_OK ||
+        (recovery->plan.part != RECOVERY_ALL &&
+         fetch_find_databases(recovery, &databases, err) != STATUS_OK)) {
         return err->status;
     }
     call = begin_call(recovery);
+    select_databases(&call, databases, &fetch);
     backups_call_restore(&call.words, &recovery->backup, &fetch);
     for (uint32_t i = 0; i < tablespaces.count && recovery->use != RECOVERY_ALONE; i++) {
         map_tablespace(&call, &tablespaces.items[i]);
     }
-    (void)printf("Restoring the backup into \"%s\"\n", recovery->dir);
-    if (run_call(&call, true, err) != STATUS_OK) {
+    if (recovery->plan.part != RECOVERY_NONE) {
+        (void)printf("Restoring the backup into \"%s\"\n", recovery->dir);
+    }
+    status = run_call(&call, true, err);
+    free_options(&call);
+    if (status != STATUS_OK) {
         /* A label begins with that of its full backup. */
         const size_t full = strcspn(recovery->plan.label, "_");
 
@@ -300,6 +392,18 @@ enum status fetch_backup(struct recovery *recovery, struct err *err)
             NULL) {
             recovery->plan.label[full] = '\0';
         }
+    }
+    return status;
+}
+
+enum status fetch_backup(struct recovery *recovery, struct err *err)
+{
+    const bool is_copy = recovery->use == RECOVERY_COPY;
+    /* A copy has its tablespaces in its data directory, which pgBackRest would refuse. */
+    const char *data =
+        LINKS_PATH("%s%s", recovery->dir, is_copy ? "/" PRODUCT_NAME ".fetched" : "");
+
+    if (restore_into(recovery, data, err) != STATUS_OK) {
         return err->status;
     }
     if (!is_copy) {

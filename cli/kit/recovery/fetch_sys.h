@@ -20,6 +20,14 @@ struct fetch_tablespaces {
 MUST_CHECK enum status fetch_find_tablespaces(
     const struct recovery *recovery, struct fetch_tablespaces *tablespaces, struct err *err);
 
+/* The first of the backup's databases, each with "name" and "oid". The templates are not among
+ * them. They are valid until a call for another backup. */
+MUST_CHECK enum status fetch_find_databases(
+    const struct recovery *recovery, const struct node **first, struct err *err);
+
+/* Those of this machine; 0 if the user has a process-max for this command of pgBackRest. */
+uint64_t fetch_count_processors(const struct recovery *recovery, const char *command);
+
 /* CORRUPT if a file of the backup is missing or damaged. The plan's label then names the backup
  * that has this file. */
 MUST_CHECK enum status fetch_backup(struct recovery *recovery, struct err *err);
@@ -29,5 +37,10 @@ MUST_CHECK enum status fetch_backup(struct recovery *recovery, struct err *err);
 MUST_CHECK enum status fetch_wal(
     const struct recovery *recovery, const char *data, const char *name, char **bytes,
     size_t *length, struct err *err);
+
+/* The same into a file. */
+MUST_CHECK enum status fetch_wal_to(
+    const struct recovery *recovery, const char *data, const char *name, const char *path,
+    struct err *err);
 
 #endif

@@ -1,7 +1,9 @@
 #include "cli/kit/recovery/recovery_sys.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,10 +15,12 @@
 #include "base/name.h"
 #include "cli/kit/await.h"
 #include "cli/kit/place_sys.h"
+#include "cli/kit/recovery/feed_sys.h"
 #include "cli/kit/recovery/fetch_sys.h"
 #include "cli/kit/recovery/log_sys.h"
 #include "cli/kit/recovery/retry_sys.h"
 #include "cli/kit/recovery/scan_sys.h"
+#include "cli/kit/recovery/subset_sys.h"
 #include "cli/kit/recovery/timelines_sys.h"
 #include "cli/kit/run_sys.h"
 #include "findings/collect/restore_sys.h"
@@ -144,6 +148,14 @@ static void add_inherited(const struct recovery *recovery, struct text *conf)
     }
 }
 
+/* Only a node knows beforehand whether a tablespace is newer than the backup. Elsewhere the
+ * restore_command looks at each segment, so that the archive is read only once. */
+static bool screens(const struct recovery *recovery)
+{
+    return recovery->live == NULL && recovery->plan.last_lsn == 0 &&
+           (recovery->use != RECOVERY_ALONE || recovery->is_trial) && retry_can_serve();
+}
+
 static void add_target(const struct recovery *recovery, struct text *conf)
 {
     char bytes[BACKUP_COMMAND_SIZE];
@@ -152,7 +164,7 @@ static void add_target(const struct recovery *recovery, struct text *conf)
         text_add(conf, "restore_command = 'false'\nrecovery_target_timeline = 'current'\n");
         return;
     }
-    retry_print_command(&recovery->backup, bytes);
+    retry_print_command(&recovery->backup, screens(recovery), bytes);
     settings_add(conf, "restore_command", bytes);
     if (recovery->plan.last_lsn != 0 || recovery->target.kind == BACKUPS_TO_LSN) {
         const bool is_last = recovery->plan.last_lsn != 0;
@@ -193,6 +205,7 @@ static enum status configure(const struct recovery *recovery, struct err *err)
     static const char *const foreign[] = {
         "standby.signal", RECORD_FILE_NAME, PRODUCT_NAME ".history", LOG_NAME};
     static char bytes[OUTPUT_SIZE];
+    const char *until_promotion = recovery->use == RECOVERY_COPY ? "fsync = off\n" : "";
     struct text conf;
     enum status status = remove_all(recovery, foreign, ARRAY_SIZE(foreign), err);
 
@@ -205,7 +218,8 @@ static enum status configure(const struct recovery *recovery, struct err *err)
                    : "listen_addresses = ''\narchive_mode = on\n");
     add_inherited(recovery, &conf);
     add_target(recovery, &conf);
-    status = status != STATUS_OK ? status : put(recovery, "postgresql.auto.conf", "", err);
+    status =
+        status != STATUS_OK ? status : put(recovery, "postgresql.auto.conf", until_promotion, err);
     status = status != STATUS_OK ? status : put(recovery, "postgresql.conf", bytes, err);
     status = status != STATUS_OK ? status : put(recovery, "pg_hba.conf", hba, err);
     status = status != STATUS_OK ? status : put(recovery, "pg_ident.conf", "", err);
@@ -276,6 +290,9 @@ static enum status explain_end(const struct recovery *recovery, struct err *err)
     if (outage != NULL) {
         return ERR(err, TIMEOUT, "%.*s", (int)text_line_length(outage), outage);
     }
+    if (has_logged(recovery, RETRY_HELD)) {
+        return ERR(err, REFUSED, "a segment of the archive is damaged, or creates a tablespace");
+    }
     if (!has_logged(recovery, LOG_TOO_SHORT) ||
         (recovery->plan.closing_lsn == 0 &&
          scan_judge_end(recovery, find_last_commit_us(recovery), err) != STATUS_OK)) {
@@ -287,7 +304,8 @@ static enum status explain_end(const struct recovery *recovery, struct err *err)
                : ERR(err, IO, "the recovery has failed; the end of its log is above");
 }
 
-static enum status await_promotion(const struct recovery *recovery, struct err *err)
+static enum status await_promotion(
+    const struct recovery *recovery, struct feed *feed, struct err *err)
 {
     struct await await = await_begin(NULL, AWAIT_FOR_EVER, POLL_MS);
     struct postmaster postmaster;
@@ -303,16 +321,46 @@ static enum status await_promotion(const struct recovery *recovery, struct err *
         }
         if (await_is_late(&await)) {
             (void)fputs(read_log(recovery, 1), stdout);
+            (void)fflush(stdout);
         }
-        if (!await_more(&await)) {
+        if (!feed_serve(feed, POLL_MS)) {
             return ERR(err, REFUSED, "the recovery was interrupted");
         }
     }
     return STATUS_OK;
 }
 
+/* PostgreSQL would sync each file at its start, and each segment that it gets. Nobody wants half a
+ * copy after a power cut, and all its files lie on one volume. So one sync at the end is enough. */
+static enum status sync_copy(const struct recovery *recovery, struct err *err)
+{
+    struct postmaster postmaster;
+    enum status status = STATUS_OK;
+    int fd;
+
+    if (put(recovery, "postgresql.auto.conf", "", err) != STATUS_OK ||
+        server_read_pid(recovery->dir, &postmaster, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (postmaster.pid <= 0 || kill(postmaster.pid, SIGHUP) != 0) {
+        return ERR(err, IO, "the server of \"%s\" has ended after its recovery", recovery->dir);
+    }
+    fd = open(recovery->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd == -1) {
+        return ERR(err, IO, "could not open \"%s\": %s", recovery->dir, strerror(errno));
+    }
+    if (syncfs(fd) != 0) {
+        status = ERR(err, IO, "could not sync \"%s\": %s", recovery->dir, strerror(errno));
+    }
+    (void)close(fd);
+    return status;
+}
+
 enum status recovery_replay(const struct recovery *recovery, struct err *err)
 {
+    struct feed feed;
+    enum status status;
+
     if (timelines_lend(recovery, err) != STATUS_OK || configure(recovery, err) != STATUS_OK) {
         return err->status;
     }
@@ -320,7 +368,14 @@ enum status recovery_replay(const struct recovery *recovery, struct err *err)
         return file_exists(recovery_path(recovery, LOG_NAME)) ? explain_end(recovery, err)
                                                               : err->status;
     }
-    return await_promotion(recovery, err);
+    /* The server has read its checkpoint by now, so it asks for the other segments in order. */
+    feed_begin(&feed, recovery);
+    status = await_promotion(recovery, &feed, err);
+    feed_end(&feed);
+    if (status == STATUS_OK && recovery->use == RECOVERY_COPY) {
+        status = sync_copy(recovery, err);
+    }
+    return status;
 }
 
 enum status recovery_ask(
@@ -390,7 +445,9 @@ static enum status fetch_a_whole_backup(struct recovery *recovery, struct err *e
             return err->status;
         }
         if (fetch_backup(recovery, err) == STATUS_OK) {
-            return scans && recovery->live == NULL ? scan_tablespaces(recovery, err) : STATUS_OK;
+            return scans && recovery->live == NULL && !screens(recovery)
+                       ? scan_tablespaces(recovery, err)
+                       : STATUS_OK;
         }
         if (err->status != STATUS_CORRUPT || !scans) {
             return err->status;
@@ -441,6 +498,41 @@ static enum status replay_to_target(struct recovery *recovery, struct err *err)
     return status;
 }
 
+/* If the restore_command has held a segment back, a search finds the last record that is safe. The
+ * server then goes on from where it was. */
+static enum status replay_safely(struct recovery *recovery, struct err *err)
+{
+    const enum status status = replay_to_target(recovery, err);
+
+    if (status == STATUS_OK || !has_logged(recovery, RETRY_HELD)) {
+        return status;
+    }
+    if (scan_tablespaces(recovery, err) != STATUS_OK) {
+        return err->status;
+    }
+    return replay_to_target(recovery, err);
+}
+
+/* The data are not yet right if the next round must stop earlier, or needs more databases. */
+static enum status check_round(struct recovery *recovery, bool *is_right, struct err *err)
+{
+    const struct recovery_plan before = recovery->plan;
+
+    if (scan_databases(recovery, err) != STATUS_OK) {
+        return err->status;
+    }
+    *is_right = recovery->plan.last_lsn == before.last_lsn;
+    if (!*is_right || recovery->database == NULL) {
+        return STATUS_OK;
+    }
+    if (subset_check(recovery, err) != STATUS_OK) {
+        return err->status;
+    }
+    recovery->plan.least_lsn = before.least_lsn;
+    *is_right = recovery->plan.part == before.part;
+    return STATUS_OK;
+}
+
 static enum status make(struct recovery *recovery, struct err *err)
 {
     const char *dir = recovery->dir;
@@ -450,9 +542,8 @@ static enum status make(struct recovery *recovery, struct err *err)
     if (status == STATUS_OK && recovery->use != RECOVERY_BESIDE && chmod(dir, 0700) != 0) {
         status = ERR(err, IO, "could not set the mode of \"%s\": %s", dir, strerror(errno));
     }
-    /* Each further round stops earlier than the one before. */
     while (status == STATUS_OK && (status = fetch_a_whole_backup(recovery, err)) == STATUS_OK) {
-        const uint64_t last_lsn = recovery->plan.last_lsn;
+        bool is_right = false;
 
         if (recovery->use == RECOVERY_ALONE &&
             server_read_control(recovery->programs, dir, &recovery->of_backup, err) != STATUS_OK) {
@@ -460,9 +551,9 @@ static enum status make(struct recovery *recovery, struct err *err)
         }
         (void)printf("Replaying WAL from the archive\n");
         status = keep_config(recovery, false, err);
-        status = status != STATUS_OK ? status : replay_to_target(recovery, err);
-        status = status != STATUS_OK ? status : scan_databases(recovery, err);
-        if (status != STATUS_OK || recovery->plan.last_lsn == last_lsn) {
+        status = status != STATUS_OK ? status : replay_safely(recovery, err);
+        status = status != STATUS_OK ? status : check_round(recovery, &is_right, err);
+        if (status != STATUS_OK || is_right) {
             break;
         }
         status = recovery_discard(recovery, err);

@@ -49,6 +49,16 @@ struct recovery_plan {
     uint64_t written_lsn;   /* The primary's WAL reaches this far; 0: not known. */
     uint64_t closing_lsn;   /* The archive has the last segment of an abandoned line here; or 0. */
     uint64_t last_lsn;      /* Replay ends with this record; 0: the target decides. */
+
+    /* Which databases are fetched. */
+    enum recovery_part {
+        RECOVERY_ALL,
+        RECOVERY_ONE, /* The built-in ones, and `database_oid` unless that is 0. */
+        RECOVERY_NONE /* Only the templates. */
+    } part;
+    uint32_t database_oid;
+    uint64_t whole_bytes; /* What `bytes` would be for all. */
+    bool serves_database; /* The caller has seen the recovery's `database` on the primary. */
 };
 
 struct recovery {
@@ -57,7 +67,8 @@ struct recovery {
     enum recovery_use use;
     bool is_trial; /* RECOVERY_ALONE ends before a CREATE TABLESPACE, whose place may be in use. */
     const char *programs;
-    const char *user; /* A superuser. */
+    const char *user;     /* A superuser. */
+    const char *database; /* RECOVERY_COPY needs only this one; NULL: all. */
     char dir[DIRS_PATH_SIZE];
     uint32_t port;
     const char *live; /* The data directory that this machine has of the database, or NULL, */
@@ -71,6 +82,10 @@ struct recovery {
 MUST_CHECK enum status recovery_read_target(
     const char *typed, bool needs_zone, struct recovery_target *target, struct err *err);
 
+/* Reads an option that takes only a time. */
+MUST_CHECK enum status recovery_read_time(
+    const char *option, const char *typed, struct recovery_target *target, struct err *err);
+
 /* Prints a time in both zones, and how long ago it was. */
 void recovery_tell_target(const struct recovery *recovery);
 
@@ -80,6 +95,23 @@ const char *recovery_print_time(const struct recovery *recovery, uint64_t wall_u
 /* Fills the plan, and changes nothing. Its `line` and `timeline` may be given. If it has a backup
  * already, it gets an older one. Without `live` this needs no `programs`. */
 MUST_CHECK enum status recovery_plan(struct recovery *recovery, struct err *err);
+
+/* The WAL that restores can use, from the last backup before a time to the end of the archive. */
+struct recovery_survey {
+    char last_label[BACKUPS_LABEL_SIZE]; /* Of the newest backup of the line. */
+    uint32_t count;
+    struct recovery_span {
+        uint64_t begin_lsn;
+        uint64_t consistent_lsn; /* No recovery stops before it. */
+        uint64_t end_lsn;
+        bool has_gap; /* WAL is missing behind it. */
+    } * spans;
+};
+
+/* Surveys the present or the named line from the target's time on. The plan gets that line and the
+ * first backup. After a success the caller frees `spans`. */
+MUST_CHECK enum status recovery_survey(
+    struct recovery *recovery, struct recovery_survey *survey, struct err *err);
 
 /* Takes the failure of the plan's backup in `err`. If a backup with damaged pages may get further,
  * this plans with that one. Otherwise the failure stays. */

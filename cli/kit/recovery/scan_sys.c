@@ -6,59 +6,41 @@
 #include "base/number.h"
 #include "cli/kit/await.h"
 #include "cli/kit/recovery/fetch_sys.h"
+#include "cli/kit/recovery/pages_sys.h"
 #include "cli/kit/recovery/stop.h"
-#include "cli/kit/recovery/timelines_sys.h"
 
 #define SEGMENTS_BACK 16
 
-/* Without a history the whole line is one timeline, as that of timeline 1 is. */
-static enum status read_history(
-    const struct recovery *recovery, const char *data, char **history, struct err *err)
+static void read_page(void *owner, struct records_page page)
 {
-    const uint32_t timeline = recovery->plan.lacks_history ? 1 : recovery->plan.line;
-    char name[WAL_SEGMENT_NAME_SIZE];
-
-    if (timelines_read(data, timeline, history, err) == STATUS_OK) {
-        return STATUS_OK;
-    }
-    wal_file_print(timeline, 0, (struct wal_shape){0}, name);
-    return fetch_wal(recovery, data, name, history, NULL, err);
+    stop_read_page(owner, page.bytes, page.lsn);
 }
 
 /* Reads the plan's line from the segment of `lsn` on, until the search or the archive ends. */
 static enum status scan(
     const struct recovery *recovery, uint64_t lsn, struct stop_search *search, struct err *err)
 {
-    const char *data = recovery->live != NULL ? recovery->live : recovery->dir;
     struct await progress = await_begin(NULL, AWAIT_FOR_EVER, 0);
-    char name[WAL_SEGMENT_NAME_SIZE];
-    struct controldata control;
-    char *history = NULL;
-    enum status status = STATUS_OK;
+    struct prefetch prefetch;
+    enum status status = pages_begin(&prefetch, recovery, err);
 
-    if (server_read_control(recovery->programs, data, &control, err) != STATUS_OK ||
-        read_history(recovery, data, &history, err) != STATUS_OK) {
-        return err->status;
+    if (status != STATUS_OK) {
+        return status;
     }
-    search->shape = (struct wal_shape){control.segment_bytes, control.page_bytes};
-    for (lsn -= lsn % control.segment_bytes; status == STATUS_OK && !search->is_over &&
-                                             (search->until_lsn == 0 || lsn <= search->until_lsn);
-         lsn += control.segment_bytes) {
-        const uint64_t last = lsn + control.segment_bytes - 1;
-        char *bytes = NULL;
-        size_t length = 0;
+    search->shape = prefetch.shape;
+    if (search->until_lsn != 0) {
+        prefetch.last_lsn = search->until_lsn;
+    }
+    lsn -= lsn % prefetch.shape.segment_bytes;
+    while (status == STATUS_OK && !search->is_over && lsn <= prefetch.last_lsn) {
+        char name[WAL_SEGMENT_NAME_SIZE];
 
-        wal_segment_print(
-            wal_history_timeline(history, last, recovery->plan.line), lsn, search->shape, name);
+        prefetch_name(&prefetch, lsn, name);
         await_tell(&progress, "Reading %s from the archive", name);
-        status = fetch_wal(recovery, data, name, &bytes, &length, err);
-        for (size_t at = 0; status == STATUS_OK && at + control.page_bytes <= length;
-             at += control.page_bytes) {
-            stop_read_page(search, (const uint8_t *)bytes + at, lsn + at);
-        }
-        free(bytes);
+        status = pages_read(&prefetch, lsn, read_page, search, err);
+        lsn += prefetch.shape.segment_bytes;
     }
-    free(history);
+    prefetch_end(&prefetch);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 

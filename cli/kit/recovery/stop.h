@@ -7,9 +7,7 @@
 #ifndef PGBATON_CLI_KIT_RECOVERY_STOP_H
 #define PGBATON_CLI_KIT_RECOVERY_STOP_H
 
-#include "pgctl/format/wal.h"
-
-#define STOP_RECORD_BYTES 65536 /* Of a longer record only the beginning matters. */
+#include "cli/kit/recovery/records.h"
 
 /* The row of an invalid database in pg_database. */
 struct stop_row {
@@ -33,10 +31,7 @@ struct stop_search {
     uint64_t last_wall_us;
 
     bool is_dropping; /* The transaction of the DROP has deleted the row, and has not ended. */
-    uint64_t record_lsn;
-    uint32_t total_bytes;
-    uint32_t read_bytes;
-    uint8_t record[STOP_RECORD_BYTES];
+    struct records records;
 };
 
 /* Takes the pages in their order. */

@@ -10,6 +10,51 @@
 #include "cli/kit/recovery/recovery_sys.h"
 #include "cli/zone_sys.h"
 
+#define NO_TIME                                                                                 \
+    "\"%s\" is not a time; write it as \"2026-08-01 03:00:00+02:00\". A name such as CET must " \
+    "be the one that this machine's zone had then"
+
+/* Completes a target whose `when` has been parsed. */
+static enum status take_time(
+    const char *option, const char *typed, struct recovery_target *target, struct err *err)
+{
+    struct when *to = &target->when;
+    const bool has_zone = to->has_zone;
+
+    zone_complete(to);
+    if (!has_zone && !zone_is_unique(to)) {
+        return ERR(
+            err, INVALID,
+            "%s: when the clocks of this machine's time zone were changed, they showed \"%s\" "
+            "twice or not at all; add the zone, for example +02:00",
+            option, typed);
+    }
+    if (!has_zone) {
+        (void)printf("\"%s\" has no time zone, so that of this machine counts\n", typed);
+    }
+    if (!when_to_wall_ms(to, &target->wall_ms) || target->wall_ms > clock_wall_ms()) {
+        char now[WHEN_SIZE];
+
+        when_print(clock_wall_ms(), 'T', now);
+        return ERR(
+            err, INVALID,
+            "%s: no archive has \"%s\", because it is %s now; check the date and the time zone",
+            option, typed, now);
+    }
+    target->wall_us = target->wall_ms * 1000 + (uint64_t)to->microsecond % 1000;
+    return STATUS_OK;
+}
+
+enum status recovery_read_time(
+    const char *option, const char *typed, struct recovery_target *target, struct err *err)
+{
+    *target = (struct recovery_target){.kind = BACKUPS_TO_TIME};
+    if (!zone_parse(typed, &target->when)) {
+        return ERR(err, INVALID, "%s: " NO_TIME, option, typed);
+    }
+    return take_time(option, typed, target, err);
+}
+
 enum status recovery_read_target(
     const char *typed, bool needs_zone, struct recovery_target *target, struct err *err)
 {
@@ -23,11 +68,7 @@ enum status recovery_read_target(
         return STATUS_OK;
     }
     if (!zone_parse(typed, to)) {
-        return ERR(
-            err, INVALID,
-            "--to: \"%s\" is not a time; write it as \"2026-08-01 03:00:00+02:00\". A name such as "
-            "CET must be the one that this machine's zone had then. An LSN and \"latest\" work too",
-            typed);
+        return ERR(err, INVALID, "--to: " NO_TIME ". An LSN and \"latest\" work too", typed);
     }
     has_zone = to->has_zone;
     if (!has_zone && needs_zone) {
@@ -37,28 +78,7 @@ enum status recovery_read_target(
             "+00:00 for UTC",
             typed);
     }
-    zone_complete(to);
-    if (!has_zone && !zone_is_unique(to)) {
-        return ERR(
-            err, INVALID,
-            "--to: when the clocks of this machine's time zone were changed, they showed \"%s\" "
-            "twice or not at all; add the zone, for example +02:00",
-            typed);
-    }
-    if (!has_zone) {
-        (void)printf("\"%s\" has no time zone, so that of this machine counts\n", typed);
-    }
-    if (!when_to_wall_ms(to, &target->wall_ms) || target->wall_ms > clock_wall_ms()) {
-        char now[WHEN_SIZE];
-
-        when_print(clock_wall_ms(), 'T', now);
-        return ERR(
-            err, INVALID,
-            "--to: no archive has \"%s\", because it is %s now; check the date and the time zone",
-            typed, now);
-    }
-    target->wall_us = target->wall_ms * 1000 + (uint64_t)to->microsecond % 1000;
-    return STATUS_OK;
+    return take_time("--to", typed, target, err);
 }
 
 const char *recovery_print_time(const struct recovery *recovery, uint64_t wall_us, char *bytes)

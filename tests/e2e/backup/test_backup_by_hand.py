@@ -78,7 +78,7 @@ def test_a_replay_outlasts_a_short_outage(lab):
     moment = now(lab)
     commit(lab, 2)
     for target, wanted in [(moment, [1]), ("latest", [1, 2])]:
-        with outage(lab, f"{segment}*RECOVERYXLOG", 2):
+        with outage(lab, segment, 2):
             said, rows = copy_of(lab, target)
         assert rows == wanted and said.count("Restoring the backup") == 1
         assert len((lab.nodes["n1"].home / "tries").read_text()) > 2
@@ -86,7 +86,7 @@ def test_a_replay_outlasts_a_short_outage(lab):
 
 @pytest.mark.long
 def test_a_lasting_outage_is_not_taken_for_the_end_of_the_archive(lab):
-    with outage(lab, f"{commit(lab, 3)}*RECOVERYXLOG", 1000):
+    with outage(lab, commit(lab, 3), 1000):
         said = refusal(lab, "latest")
     assert "out of reach for a minute" in said and "archive.info" in said
 

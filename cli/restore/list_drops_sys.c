@@ -1,0 +1,327 @@
+#include "cli/restore/list_drops_sys.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/kit/await.h"
+#include "cli/kit/recovery/drops.h"
+#include "cli/kit/recovery/fetch_sys.h"
+#include "cli/kit/recovery/pages_sys.h"
+#include "cli/member.h"
+#include "cli/restore/serving_sys.h"
+
+#define NAME_SIZE 64
+#define ROW       "%-32s  %-20s  %5s  %s\n"
+
+/* One more probe takes as long as the prefetch of half of this many segments. */
+#define FEW_SEGMENTS 8
+
+struct listing {
+    struct recovery *recovery;
+    struct recovery_survey survey;
+    struct prefetch prefetch;
+    struct await progress;
+    struct drops_search search;
+    const struct recovery_span *span; /* The one that is being read. */
+    uint64_t row_count;
+    bool has_holes;
+    size_t name_count;
+    struct database_name {
+        uint32_t oid;
+        char name[NAME_SIZE];
+    } * names;
+};
+
+/* --- The names of the databases, which WAL does not have --- */
+
+static void add_name(void *owner, uint32_t oid, const char *name)
+{
+    struct listing *listing = owner;
+    struct database_name *grown =
+        realloc(listing->names, (listing->name_count + 1) * sizeof *grown);
+
+    ASSERT(grown != NULL);
+    listing->names = grown;
+    grown += listing->name_count++;
+    grown->oid = oid;
+    text_copy_cut(grown->name, sizeof grown->name, name);
+    text_flatten(grown->name);
+}
+
+static void add_names_of_backup(struct listing *listing, const char *label)
+{
+    struct recovery recovery = *listing->recovery;
+    const struct node *first = NULL;
+    struct err err;
+
+    text_copy_cut(recovery.plan.label, sizeof recovery.plan.label, label);
+    if (fetch_find_databases(&recovery, &first, &err) != STATUS_OK) {
+        (void)printf("The backup %s does not name its databases: %s\n", label, err.text);
+    }
+    for (const struct node *at = first; at != NULL; at = at->next) {
+        add_name(listing, (uint32_t)member_number(at, "oid"), member_field(at, "name"));
+    }
+}
+
+static const char *find_name(const struct listing *listing, uint32_t oid)
+{
+    for (size_t i = 0; i < listing->name_count; i++) {
+        if (listing->names[i].oid == oid) {
+            return listing->names[i].name;
+        }
+    }
+    return NULL;
+}
+
+/* --- The rows --- */
+
+static void print_drop(void *owner, const struct drop *drop)
+{
+    struct listing *listing = owner;
+    const char *name = find_name(listing, drop->database);
+    char files[16] = "?";
+    char number[NAME_SIZE];
+    char time[WHEN_SIZE] = "?";
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    if (drop->wall_us != 0) {
+        if (drop->wall_us < listing->recovery->target.wall_us) {
+            return;
+        }
+        (void)recovery_print_time(listing->recovery, drop->wall_us, time);
+    }
+    if (listing->row_count++ == 0) {
+        (void)printf(ROW, "Time", "Database", "Files", "--to");
+    }
+    if (drop->kind == DROP_FILES) {
+        text_print(files, sizeof files, "%" PRIu32, drop->files);
+    } else if (drop->kind == DROP_DATABASE) {
+        text_copy_cut(files, sizeof files, "all");
+    }
+    if (name == NULL) {
+        text_print(number, sizeof number, "(OID %" PRIu32 ")", drop->database);
+        name = number;
+    }
+    pg_lsn_print(drop->lsn, lsn);
+    (void)printf(
+        ROW, time, name, files,
+        drop->lsn < listing->span->consistent_lsn ? "(no backup reaches it)" : lsn);
+}
+
+static void print_end(const struct listing *listing)
+{
+    const struct recovery *recovery = listing->recovery;
+    char time[WHEN_SIZE];
+
+    if (listing->search.last_wall_us != 0) {
+        (void)printf(
+            "The archive has commits up to %s\n",
+            recovery_print_time(recovery, listing->search.last_wall_us, time));
+    }
+    if (listing->row_count == 0) {
+        (void)printf(
+            "No DROP or TRUNCATE was found since that time. DELETE and UPDATE are not listed\n");
+        return;
+    }
+    (void)printf(
+        "A table, each partition and each index has a file; \"all\" is a DROP DATABASE. A rewrite, "
+        "as by VACUUM FULL, REINDEX or ALTER TABLE, looks like a DROP or TRUNCATE\n"
+        "For a copy from just before a commit, give its last column to `" CTL_NAME
+        " restore --to LSN --database NAME --into DIR`%s\n",
+        recovery->plan.is_named ? ", with the same --timeline" : "");
+}
+
+/* --- The search --- */
+
+static void read_page(void *owner, struct records_page page)
+{
+    drops_read_page(owner, page);
+}
+
+static void ignore_drop(void *owner, const struct drop *drop)
+{
+    (void)owner;
+    (void)drop;
+}
+
+/* The backup may be days older than the time. A bisection finds a late segment whose commits are
+ * all too early. One that has no commit or cannot be read proves nothing, so the search reads it.
+ */
+static enum status find_begin(struct listing *listing, uint64_t *lsn, struct err *err)
+{
+    const uint64_t segment_bytes = listing->prefetch.shape.segment_bytes;
+    uint64_t end_lsn = listing->span->end_lsn;
+
+    *lsn = listing->span->begin_lsn;
+    listing->prefetch.last_lsn = 0;
+    while (end_lsn - *lsn > FEW_SEGMENTS * segment_bytes) {
+        const uint64_t middle_lsn = *lsn + (end_lsn - *lsn) / segment_bytes / 2 * segment_bytes;
+        struct drops_search probe = {.take = ignore_drop};
+        const enum status status =
+            pages_read(&listing->prefetch, middle_lsn, read_page, &probe, err);
+
+        if (status != STATUS_OK && status != STATUS_NOT_FOUND && status != STATUS_CORRUPT) {
+            return status;
+        }
+        if (probe.last_wall_us != 0 && probe.last_wall_us < listing->recovery->target.wall_us) {
+            *lsn = middle_lsn;
+        } else {
+            end_lsn = middle_lsn;
+        }
+    }
+    return STATUS_OK;
+}
+
+static void tell_hole(struct listing *listing, uint64_t lsn)
+{
+    char name[WAL_SEGMENT_NAME_SIZE];
+
+    prefetch_name(&listing->prefetch, lsn, name);
+    (void)printf(
+        "Warning: the segment %s is missing or damaged. No restore reaches the time from there to "
+        "the next backup\n",
+        name);
+    listing->has_holes = true;
+}
+
+static enum status read_span(struct listing *listing, struct err *err)
+{
+    const uint64_t segment_bytes = listing->prefetch.shape.segment_bytes;
+    const uint64_t end_lsn = listing->span->end_lsn;
+    uint64_t begin_lsn;
+
+    if (find_begin(listing, &begin_lsn, err) != STATUS_OK) {
+        return err->status;
+    }
+    listing->prefetch.last_lsn = end_lsn - 1;
+    for (uint64_t lsn = begin_lsn; lsn < end_lsn; lsn += segment_bytes) {
+        const enum status status =
+            pages_read(&listing->prefetch, lsn, read_page, &listing->search, err);
+
+        if (status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) {
+            tell_hole(listing, lsn);
+        } else if (status != STATUS_OK) {
+            return status;
+        }
+        if (ferror(stdout)) {
+            return ERR(
+                err, IO, "the list is not complete, because its output was closed or is full");
+        }
+        if (await_is_late(&listing->progress)) {
+            (void)fprintf(
+                stderr, "%" PRIu64 " of %" PRIu64 " segments are read\n",
+                (lsn - begin_lsn) / segment_bytes + 1, (end_lsn - begin_lsn) / segment_bytes);
+        }
+    }
+    drops_finish(&listing->search);
+    if (listing->span->has_gap) {
+        tell_hole(listing, end_lsn);
+    }
+    return STATUS_OK;
+}
+
+static enum status read_spans(struct listing *listing, struct err *err)
+{
+    enum status status = pages_begin(&listing->prefetch, listing->recovery, err);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    listing->progress = await_begin(NULL, AWAIT_FOR_EVER, 0);
+    listing->search.major = listing->recovery->plan.major;
+    listing->search.take = print_drop;
+    listing->search.owner = listing;
+    for (uint32_t i = 0; i < listing->survey.count && status == STATUS_OK; i++) {
+        listing->span = &listing->survey.spans[i];
+        status = read_span(listing, err);
+    }
+    prefetch_end(&listing->prefetch);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    print_end(listing);
+    if (listing->has_holes) {
+        return ERR(
+            err, NOT_FOUND,
+            "the list may lack commits, because the archive has a gap; `" CTL_NAME
+            " backup verify` names all damage");
+    }
+    return STATUS_OK;
+}
+
+/* pgBackRest hands out WAL only for a data directory, so this takes one without its databases. */
+static enum status read_without_node(
+    struct restore *restore, struct listing *listing, struct err *err)
+{
+    struct recovery *recovery = &restore->recovery;
+    enum status status;
+    struct err why;
+
+    if (!this_node_find_programs(
+            &restore->node.file.conf.postgresql, recovery->plan.major, restore->programs)) {
+        return ERR(
+            err, NOT_FOUND, "the programs of PostgreSQL %" PRIu32 " are missing",
+            recovery->plan.major);
+    }
+    if (pages_make_scratch(recovery->dir, err) != STATUS_OK) {
+        return err->status;
+    }
+    recovery->programs = restore->programs;
+    recovery->plan.part = RECOVERY_NONE;
+    status = fetch_backup(recovery, err);
+    if (status == STATUS_OK) {
+        status = read_spans(listing, err);
+    }
+    if (file_remove_tree(recovery->dir, &why) != STATUS_OK) {
+        (void)ctl_fail(&why);
+    }
+    return status;
+}
+
+static enum status search(struct restore *restore, struct err *err)
+{
+    struct listing listing = {.recovery = &restore->recovery};
+    enum status status;
+
+    (void)signal(SIGPIPE, SIG_IGN); /* The spool must also go after `| head`. */
+    (void)serving_archive(restore);
+    if (recovery_survey(&restore->recovery, &listing.survey, err) != STATUS_OK) {
+        return err->status;
+    }
+    serving_each_database(restore, add_name, &listing);
+    if (!text_equal(listing.survey.last_label, restore->recovery.plan.label)) {
+        add_names_of_backup(&listing, listing.survey.last_label);
+    }
+    add_names_of_backup(&listing, restore->recovery.plan.label);
+    if (restore->recovery.live != NULL) {
+        status = read_spans(&listing, err);
+    } else {
+        status = read_without_node(restore, &listing, err);
+    }
+    free(listing.names);
+    free(listing.survey.spans);
+    return status;
+}
+
+/* Without a primary the archive tells the timeline, and serving_archive() names the cause. */
+static enum status find_timeline(struct restore *restore, struct err *err)
+{
+    if (serving_ask_timeline(restore, &restore->recovery.plan.timeline, err) != STATUS_OK) {
+        restore->recovery.plan.timeline = 0;
+    }
+    return STATUS_OK;
+}
+
+int list_drops(struct restore *restore)
+{
+    if (serving_as_owner(restore, find_timeline) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    serving_await_backlog(restore);
+    return serving_as_owner(restore, search);
+}

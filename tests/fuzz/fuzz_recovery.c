@@ -1,0 +1,53 @@
+/*
+ * What a restore reads from a repository: a segment of WAL, and the manifest of a backup.
+ */
+#include <string.h>
+
+#include "backup/pgbackrest/manifest.h"
+#include "base/assert.h"
+#include "base/number.h"
+#include "cli/kit/recovery/drops.h"
+#include "cli/kit/recovery/stop.h"
+#include "tests/fuzz/fuzz.h"
+
+#define PAGE_BYTES    128
+#define SEGMENT_BYTES 1024
+
+static void check_drop(void *owner, const struct drop *drop)
+{
+    (void)owner;
+    ASSERT(drop->lsn < SEGMENT_BYTES && (drop->kind == DROP_FILES) == (drop->files != 0));
+}
+
+/* The headers get their addresses and sizes, which chance would hardly find. */
+static void read_segment(const uint8_t *data, size_t size)
+{
+    const struct wal_shape shape = {SEGMENT_BYTES, PAGE_BYTES};
+    struct drops_search drops = {.major = 15, .take = check_drop};
+    struct stop_search tablespace = {.shape = shape};
+    struct stop_search database = {.shape = shape, .row.file = 1262};
+    uint8_t segment[SEGMENT_BYTES] = {0};
+
+    memcpy(segment, data, u64_min(size, sizeof segment));
+    memcpy(&segment[32], &shape, sizeof shape);
+    for (uint64_t lsn = 0; lsn < sizeof segment; lsn += PAGE_BYTES) {
+        memcpy(&segment[lsn + 8], &lsn, sizeof lsn);
+        drops_read_page(&drops, (struct records_page){shape, &segment[lsn], lsn, 0});
+        stop_read_page(&tablespace, &segment[lsn], lsn);
+        stop_read_page(&database, &segment[lsn], lsn);
+    }
+    drops_finish(&drops);
+    ASSERT(records_may_create_tablespace(segment, sizeof segment) || tablespace.before_lsn == 0);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct backups_manifest manifest = {.wanted = {16400}};
+
+    if (size > 0) {
+        backups_manifest_read(&manifest, (const char *)data, size);
+        (void)records_may_create_tablespace(data, size);
+        read_segment(data, size);
+    }
+    return 0;
+}
