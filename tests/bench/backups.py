@@ -1,8 +1,8 @@
 """How long a backup and each kind of restore take, beside pgBackRest by hand with its defaults.
 
-Both work on the same shipped cluster and repository, and each restores its own backup. A call
-without --gigabytes writes the table of docs/performance.md. The results go to
-build/bench/backups.json.
+Both work on the same shipped cluster and repository, and each restores its own backup. Restores
+from S3 follow; see from_s3.py. A call without --gigabytes and --wal writes the tables of
+docs/performance.md. The results go to build/bench/backups.json.
 """
 
 import argparse
@@ -10,25 +10,27 @@ import collections
 import contextlib
 import json
 import pathlib
-import re
 import shutil
-import threading
 import time
 from typing import Any
 
 import deployments
+import from_s3
 import lab
 import machine
 import report
 import scenarios
 import shipped
 import systems
+from timing import DEADLINE, Run, timed
 
 RESULTS = lab.ROOT / "build/bench/backups.json"
 BEGIN = "<!-- `make bench BENCH=--backups` writes from here. -->\n"
 END = "<!-- `make bench BENCH=--backups` writes to here. -->\n"
+BEGIN_S3 = "<!-- `make bench BENCH=--backups` writes the table of S3 from here. -->\n"
+END_S3 = "<!-- `make bench BENCH=--backups` writes the table of S3 to here. -->\n"
 SIZES = [0.5, 5.0]
-DEADLINE = 3600
+SEGMENTS = 200
 COPY = "/var/lib/postgresql/copy"
 PG_CTL = (*systems.AS_POSTGRES, str(lab.POSTGRES_PROGRAMS / "pg_ctl"), "-D", COPY)
 
@@ -44,31 +46,6 @@ COUNT = "SELECT count(*) FROM orders0"
 BACKUP, INTO, SETUP = "`backup now --full`", "`restore --into`", "`setup --from-backup`"
 SERVES, WHOLE = "`restore`, until the primary serves", "`restore`, until both replicas follow"
 CASES = {BACKUP: "backup", INTO: "restore", SETUP: "restore", SERVES: "restore", WHOLE: "restore"}
-
-Run = tuple[float, float]  # Seconds, and the most megabytes that the first process has had.
-
-
-def timed(host: Any, *command: str, lines: dict[str, float] | None = None) -> Run:
-    """`lines` gets each line of the output, with the seconds after which it came."""
-    begun, kilobytes = time.monotonic(), 0
-    said = {} if lines is None else lines
-    process = host.popen(*command)
-
-    def read() -> None:
-        for line in process.stdout:
-            said[line.strip()] = time.monotonic() - begun
-
-    reader = threading.Thread(target=read, daemon=True)
-    reader.start()
-    while time.monotonic() < begun + DEADLINE:
-        status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
-        kilobytes = max([kilobytes, *map(int, re.findall(r"VmHWM:\s*(\d+)", status))])
-        reader.join(0.1)
-        if not reader.is_alive():
-            if process.wait(DEADLINE) != 0:
-                raise RuntimeError(f"{' '.join(command)}: {' '.join(said)}")
-            return time.monotonic() - begun, kilobytes / 1000
-    raise TimeoutError(f"not within {DEADLINE} s: {' '.join(command)}")
 
 
 def fill(deployment: deployments.Baton, gigabytes: float) -> None:
@@ -176,8 +153,6 @@ def measure(gigabytes: float, runs: int) -> dict[str, list[Run]]:
     deployment = deployments.Baton(lab.BUILD)
     with deployment.cluster:
         deployment.open()
-        # Otherwise the daemon would read each backup while the next case is measured.
-        deployment.run("n1", "pgbatonctl", "edit-config", "--force", "-s", "auto_backup.verify=off")
         fill(deployment, gigabytes)
         for _ in range(runs):
             deployment.wait_until_ready()
@@ -202,18 +177,30 @@ def main(words: list[str], page: pathlib.Path) -> int:
     parser = argparse.ArgumentParser(prog="bench.py --backups", description=__doc__)
     parser.add_argument("--gigabytes", nargs="+", type=float, metavar="SIZE",
                         help="of the database (default 0.5 and 5); the disk needs ten times that")
-    parser.add_argument("--runs", type=int, default=1, help="of each case (default 1)")
+    parser.add_argument("--runs", type=int, default=1, help="of each case but S3 (default 1)")
+    parser.add_argument("--only-s3", action="store_true", help="leave the other cases out")
+    parser.add_argument("--wal", type=int, default=SEGMENTS, metavar="SEGMENTS",
+                        help=f"that the cases of S3 write and replay (default {SEGMENTS})")
     options = parser.parse_args(words)
-    if options.runs < 1 or min(options.gigabytes or SIZES) < 0.01:
-        parser.error("the least is 1 for --runs, and 0.01 for --gigabytes")
+    if options.runs < 1 or min(options.gigabytes or SIZES) < 0.01 or options.wal < 5:
+        parser.error("the least is 1 for --runs, 0.01 for --gigabytes, and 5 for --wal")
     results = {"machine": machine.describe(), "sizes": {},
                "systems": {"pgbaton": {"title": "pgbaton", "settings": deployments.SHIPPED}}}
     RESULTS.parent.mkdir(parents=True, exist_ok=True)
-    for size in options.gigabytes or SIZES:
-        results["sizes"][size] = measure(size, options.runs)
-        RESULTS.write_text(json.dumps(results, indent=1))
-    table = summary(results["sizes"])
-    if not options.gigabytes:
-        report.replace(page, BEGIN, END, f"{table}\n{report.machine_text(results)}")
-    print(table)
+
+    def show(table: str, begin: str, end: str, about: dict[str, Any]) -> None:
+        print(table)
+        if not options.gigabytes and options.wal == SEGMENTS:
+            report.replace(page, begin, end, f"{table}\n{report.machine_text(about)}")
+
+    if not options.only_s3:
+        for size in options.gigabytes or SIZES:
+            results["sizes"][size] = measure(size, options.runs)
+            RESULTS.write_text(json.dumps(results, indent=1))
+        show(summary(results["sizes"]), BEGIN, END, results)
+    results["s3"] = from_s3.measure(ROWS, options.wal)
+    RESULTS.write_text(json.dumps(results, indent=1))
+    one_node = {"title": "pgbaton", "settings": "those of `setup --tls --backup pgbackrest.conf`"}
+    show(from_s3.summary(results["s3"]), BEGIN_S3, END_S3,
+         results | {"systems": {"pgbaton": one_node}})
     return 0
