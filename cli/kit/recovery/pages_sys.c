@@ -13,9 +13,13 @@
 
 enum status pages_make_scratch(char dir[DIRS_PATH_SIZE], struct err *err)
 {
-    static const char *const places[] = {"/var/tmp", "/tmp"}; /* The second may lie in memory. */
+    /* `backup test` sets the first one, and the last one may lie in memory. */
+    const char *const places[] = {getenv("TMPDIR"), "/var/tmp", "/tmp"};
 
     for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
+        if (places[i] == NULL || places[i][0] != '/') {
+            continue;
+        }
         (void)snprintf(dir, DIRS_PATH_SIZE, "%s/" PRODUCT_NAME ".XXXXXX", places[i]);
         if (mkdtemp(dir) != NULL) {
             return STATUS_OK;

@@ -105,6 +105,7 @@ def cluster_with_two_databases():
             psql(node, name, ORDERS)
         back_up(lab)
         lab.spare = lab.make_empty_machine()
+        lab.spare.env.pop("TMPDIR", None)
         (lab.spare.root / "wrapper").mkdir()
         lab.spare.env["PATH"] = f"{lab.spare.root}/wrapper:{lab.spare.env['PATH']}"
         yield lab
