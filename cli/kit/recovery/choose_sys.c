@@ -531,7 +531,7 @@ static enum status survey_archive(
     choice->source.archive = choice->archive.listed;
     choice->source.find_commit_us = know_no_commit;
     last = backups_plan(&choice->source, &target);
-    if (last.backup == NULL) {
+    if (last.verdict != BACKUPS_RESTORES && last.verdict != BACKUPS_GAP) {
         return take_verdict(choice, &last, err);
     }
     target.kind = BACKUPS_TO_TIME;
