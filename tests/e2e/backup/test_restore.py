@@ -223,8 +223,8 @@ def test_a_dropped_table_comes_back_in_a_copy_that_reaches_out_to_nothing(lab):
     folder = lab.nodes[name].home / "a copy"
     said = restore(lab, name, "--to", moment, "--into", folder)
     assert backups(lab)[0]["label"] in said
-    [line] = (line for line in manual.lines(manual.page("restore")) if "pg_dump" in line)
-    run_line(line.replace("/var/lib/postgresql/copy", shlex.quote(str(folder))), **shop)
+    [dump] = (each for each in manual.blocks(manual.page("restore"), "sh") if "pg_dump" in each)
+    run_line(dump.replace("/var/lib/postgresql/copy", shlex.quote(str(folder))), **shop)
     assert run_line("sudo -u postgres psql -XAt shop -c 'TABLE orders'", **shop) == "7\n"
     assert ask_copy(folder, "SELECT setting FROM pg_settings WHERE name IN ('archive_mode',"
                             " 'max_worker_processes') ORDER BY name") == ["off", "0"]
