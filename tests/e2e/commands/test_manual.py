@@ -20,7 +20,9 @@ ELSEWHERE = {
     r"sudo systemctl stop pgbaton": "the last test of this file",
     r"sudo pgbatonctl (member replace|recover)": "test_setup.py",
     r"sudo pgbatonctl upgrade": "test_major_upgrade.py",
-    r"sudo pgbatonctl restore|sudo -u postgres pg_dump -h": "test_restore.py",
+    r"sudo pgbatonctl restore": "test_restore.py",
+    r".*-h /var/lib/postgresql/copy |.*pg_partition_tree| +sudo -u postgres psql -X":
+        "test_one_table.py",
     r"sudo pgbatonctl (promote|demote)-cluster": "test_standby_cluster.py",
     r"sudo pgbatonctl invite-cluster": "test_standby_of.py",
     r"sudo pgbatonctl admit": "test_other_network.py",
