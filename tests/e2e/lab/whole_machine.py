@@ -69,6 +69,7 @@ class Machine:
     """Runs on host `name` of `net`, until stop(). What it writes goes to `folder`.
 
     It has the folder `shared` at /srv/backup, as a server has a volume of NFS.
+    A later machine with the same `folder` is the next boot of this one.
     """
 
     def __init__(self, net, name, debian, folder, shared=""):
@@ -76,7 +77,7 @@ class Machine:
         self.group = control_groups() / f"{net.prefix}{name}"
         self.group.mkdir()
         for part in ("upper", "work", "root"):
-            (folder / part).mkdir(parents=True)
+            (folder / part).mkdir(parents=True, exist_ok=True)
         join = f"echo $$ >{self.group}/cgroup.procs; exec \"$@\""
         unshare = ["unshare", "--cgroup", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child"]
         boot = ["sh", "-ec", BOOT, "boot", debian, folder, name, shared]
