@@ -40,6 +40,7 @@ nav:
           - docs/reboot.md
           - docs/pause.md
           - docs/membership.md
+          - docs/larger-disk.md
           - docs/tuning.md
           - docs/upgrades.md
           - docs/major-upgrade.md
