@@ -30,11 +30,12 @@ class Application:
         self.orders = {DIRECT: [], POOLED: []}  # Those whose commit was acknowledged.
 
     def next_network(self):
-        return f"10.{len(self.networks) + 101}.0.0/16"
+        high, low = divmod(len(self.networks), 256)
+        return f"10.{101 + high}.{low}.0/24"
 
     def move_to(self, network):
         """New connections come from there."""
-        address = network.replace(".0/16", ".100")
+        address = network.replace(".0/24", ".100")
         self.site.ip("client", f"address replace {address}/32 dev eth0")
         self.site.ip("client", f"route replace {net.SUBNET}0/24 dev eth0 src {address}")
 

@@ -310,7 +310,7 @@ def assert_postgresql_has_the_disk(site, name):
     data, size = site.sql(name, "SHOW data_directory"), site.disks[name].size
     postmaster = site.path(name, f"{data}/postmaster.pid").read_text().split()[0]
     seen = shutil.disk_usage(site.path(name, f"/proc/{postmaster}/cwd")).total
-    assert size - Disk.STEP_BYTES < seen < size, f"{name} sees {seen} of {size} bytes"
+    assert 0.9 * size < seen < size, f"{name} sees {seen} of {size} bytes"
 
 
 def grow_the_volumes(site):
