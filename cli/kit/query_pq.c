@@ -59,6 +59,17 @@ enum status query_open(const struct query_target *target, struct query **query, 
     return status;
 }
 
+/* What cli/output/value.h expects. PgBouncer's console has it, and prints a notice for a SET. */
+static enum status use_iso_dates(struct query *query, struct err *err)
+{
+    const char *style = PQparameterStatus(query->conn, "DateStyle");
+
+    if (style != NULL && text_equal(style, "ISO")) {
+        return STATUS_OK; /* PostgreSQL itself also names an order, as in "ISO, MDY". */
+    }
+    return query_run(query, "SET datestyle = ISO", err);
+}
+
 enum status query_connect(
     const struct sql_setting settings[], size_t count, struct query **query, struct err *err)
 {
@@ -81,7 +92,7 @@ enum status query_connect(
         }
         return fail(err, PQerrorMessage(made->conn));
     }
-    return query_run(made, "SET datestyle = ISO", err); /* What cli/output/value.h expects. */
+    return use_iso_dates(made, err);
 }
 
 void query_close(struct query *query)
