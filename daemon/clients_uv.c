@@ -2,6 +2,9 @@
  * The PgBouncer of this machine does what the engine says.
  */
 #include "base/hosts_sys.h"
+#include "base/ip_sys.h"
+#include "conf/value.h"
+#include "daemon/admission_uv.h"
 #include "daemon/daemon_impl_uv.h"
 #include "ha/report/view.h"
 
@@ -36,19 +39,45 @@ static void lead_to(const struct daemon *daemon, const struct cluster_member *pr
     }
 }
 
+static void tell_lost_addresses(const struct daemon *daemon, const struct cluster_member *primary)
+{
+    const struct node *vip = daemon->conf.conf.vip;
+    struct stuck_addresses lost = {.count = 0};
+
+    if (vip != NULL && primary->id != raft_id(daemon->self_address)) {
+        for (const struct node *at = vip->first; at != NULL; at = at->next) {
+            char address[IP_TEXT_SIZE];
+            uint32_t bits;
+
+            if (lost.count < STUCK_ADDRESSES_MAX &&
+                value_network(node_text(at), address, sizeof address, &bits) &&
+                ip_parse(address, &lost.items[lost.count])) {
+                lost.count++;
+            }
+        }
+    }
+    pgbouncer_set_lost(daemon->pgbouncer, &lost);
+}
+
 static void tell(const struct daemon *daemon, struct ha_pooler *wanted)
 {
     ha_pooler(engine_ha(daemon->engine), wanted);
     if (wanted->primary != NULL) {
+        tell_lost_addresses(daemon, wanted->primary);
         lead_to(daemon, wanted->primary);
     }
-    pgbouncer_hold(daemon->pgbouncer, wanted->holds);
+    if (wanted->is_after_crash) {
+        pgbouncer_hold_at_once(daemon->pgbouncer);
+    } else {
+        pgbouncer_hold(daemon->pgbouncer, wanted->holds);
+    }
 }
 
 void clients_lead(struct daemon *daemon)
 {
     struct ha_pooler wanted;
 
+    admission_keep(daemon);
     if (daemon->pgbouncer != NULL) {
         tell(daemon, &wanted);
         if (wanted.is_awaited && pgbouncer_is_held(daemon->pgbouncer)) {
@@ -61,6 +90,7 @@ void clients_close(struct daemon *daemon)
 {
     struct ha_pooler wanted;
 
+    admission_close(daemon);
     if (daemon->pgbouncer != NULL) {
         tell(daemon, &wanted); /* The last step may have brought another primary. */
         pgbouncer_close(daemon->pgbouncer);

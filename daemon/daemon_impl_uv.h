@@ -61,6 +61,7 @@ struct daemon {
     struct mesh *mesh;
     struct local *local;         /* NULL on a witness. */
     struct pgbouncer *pgbouncer; /* NULL: there is none on this machine. */
+    struct admission *admission; /* Who may log in there. */
     struct api_server *api;
     struct events *events; /* NULL while this node waits to join. */
 

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
+#include "daemon/admission_uv.h"
 #include "daemon/daemon_impl_uv.h"
 #include "findings/collect/collect.h"
 #include "findings/collect/doors_uv.h"
@@ -45,6 +46,7 @@ static void on_timer(uv_timer_t *timer)
         around->doors, engine_ha(daemon->engine),
         (uint64_t)daemon->effective->dynamic.port_probe_interval_ms, &found);
     doors_try_poolers(around->doors, &daemon->conf.conf.pgbouncer, &found.findings);
+    admission_collect(daemon, &found.findings);
     if (daemon->local != NULL) {
         local_compare_libraries(daemon->local, ha_primary_libraries(engine_ha(daemon->engine)));
     }

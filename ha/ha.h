@@ -100,6 +100,7 @@ struct ha_settings {
     char replicatefrom[PG_NAME_SIZE]; /* The member from which this node streams; "": the primary.
                                        */
     bool has_pooler;                  /* There is a PgBouncer beside this node. */
+    uint64_t hold_after_crash_ms;     /* Its clients wait this long for the next primary. */
     uint64_t hold_patience_ms; /* A planned stop waits this long until clients are held back. */
     uint64_t kill_budget_ms;   /* The fence begins this long before the lease ends; 0: by ttl. */
     struct ha_dynamic initial_dynamic; /* From initial_config, with defaults. */

@@ -114,6 +114,8 @@ struct ha_hold {
     uint64_t id;       /* The newest one that it knows. */
     uint64_t since_ms; /* Since when clients are to wait; 0: they are not. */
     bool is_done;      /* They do, or PgBouncer does not answer. */
+    bool had_primary;  /* One has served since the last loss. */
+    uint64_t lost_ms;  /* Since when clients wait because it is lost; 0: they do not. */
 };
 
 /* A standby that ends again and again; see damage.c. */

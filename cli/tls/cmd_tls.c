@@ -418,7 +418,10 @@ static int finish(void *argument)
         "%s has its certificate, and verifies those of all members. Clients may still connect\n"
         "without TLS. `" CTL_NAME " tls authority` prints what they need to verify it.\n",
         conf->name);
-    if (conf->pgbouncer.hosts != NULL) {
+    if (conf->pgbouncer.directory != NULL) {
+        text_add(
+            text, "Run `" CTL_NAME " pgbouncer enable` again, so that PgBouncer has TLS too.\n");
+    } else if (conf->pgbouncer.hosts != NULL) {
         text_add(text, "PgBouncer needs these lines in its section [pgbouncer], and a reload:\n");
         proxies_add_pgbouncer_tls(conf->raft.data_dir, "allow", text);
     }

@@ -5,6 +5,9 @@
  *
  * The primary asks for it in its status, and each node answers in its own. So a daemon that is
  * restarted in the middle knows at once what to do.
+ *
+ * With pgbouncer.hold_after_crash each node also holds them back by itself when the primary is
+ * lost.
  */
 #include "base/time.h"
 #include "ha/member/member.h"
@@ -64,6 +67,26 @@ static const struct ha_status *find_primary(const struct ha *ha)
                : NULL;
 }
 
+/* Silence is no sign of a loss, because PostgreSQL serves on while its daemon restarts. */
+static void watch_for_loss(struct ha *ha, const struct ha_status *primary)
+{
+    struct ha_hold *hold = &ha->hold;
+    const bool has_ended =
+        primary != NULL && (primary->run == PG_RUN_STOPPING || primary->run == PG_RUN_DYING ||
+                            primary->run == PG_RUN_STOPPED);
+
+    if (primary != NULL && primary->run == PG_RUN_UP) {
+        hold->had_primary = true;
+        hold->lost_ms = 0;
+    } else if (hold->had_primary && (has_ended || ha->cluster.phase != CLUSTER_SERVING)) {
+        hold->had_primary = false;
+        hold->lost_ms = ha->now_ms;
+    }
+    if (time_since(ha->now_ms, hold->lost_ms) >= ha->settings.hold_after_crash_ms) {
+        hold->lost_ms = 0;
+    }
+}
+
 void hold_tick(struct ha *ha)
 {
     struct ha_hold *hold = &ha->hold;
@@ -76,6 +99,7 @@ void hold_tick(struct ha *ha)
         hold->since_ms = 0;
         return;
     }
+    watch_for_loss(ha, primary);
     if (primary != NULL && primary->hold != 0 && primary->hold != hold->id) {
         hold->id = primary->hold;
         hold->since_ms = hold->since_ms == 0 ? ha->now_ms : hold->since_ms;
@@ -92,7 +116,8 @@ void ha_pooler(const struct ha *ha, struct ha_pooler *pooler)
     const struct ha_hold *hold = &ha->hold;
 
     *pooler = (struct ha_pooler){
-        .holds = hold->since_ms != 0,
+        .holds = hold->since_ms != 0 || hold->lost_ms != 0,
+        .is_after_crash = hold->lost_ms != 0,
         .is_awaited = hold->since_ms != 0 && !hold->is_done,
     };
     if (find_primary(ha) != NULL) {

@@ -120,6 +120,7 @@ struct ha_schedule ha_schedule(const struct ha *ha);
 /* What the PgBouncer beside this node is to do. */
 struct ha_pooler {
     bool holds; /* Clients wait, because the primary is about to stop and another one follows. */
+    bool is_after_crash;                  /* They wait because it is lost. */
     bool is_awaited;                      /* HA_EVENT_HELD is to say when they do. */
     const struct cluster_member *primary; /* This is where they belong. NULL: nobody serves now. */
 };

@@ -119,6 +119,14 @@ bool local_may_have_subscribers_ahead(const struct local *local);
 /* The reports of transactions that only this node had, the newest first. */
 const struct pg_lost_wal *local_lost(const struct local *local, uint32_t *count);
 
+/* As sql_open(), for a session of the superuser at this node's server, which must be up. After a
+ * failure `sql` is NULL. Close it before local_close(). */
+struct sql;
+struct sql_events;
+MUST_CHECK enum status local_connect(
+    struct local *local, const char *database, const struct sql_events *events, void *owner,
+    struct sql **sql, struct err *err);
+
 /* The user of this machine that PostgreSQL runs as. */
 uint32_t local_user(const struct local *local);
 

@@ -11,6 +11,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/ip_sys.h"
+#include "base/number.h"
 #include "base/text.h"
 
 #define COLUMN_DATABASE 2
@@ -22,6 +24,9 @@ struct row {
     const char *state;
     const char *address;
     const char *port;
+    const char *local_address;
+    const char *local_port;
+    uint64_t buffered;
     bool needs_close;
     const char *self;
     const char *link;
@@ -50,6 +55,9 @@ static struct row read_row(const struct sql_result *sockets, uint32_t row)
         .state = cell(sockets, row, state),
         .address = cell(sockets, row, state + 1),
         .port = cell(sockets, row, state + 2),
+        .local_address = cell(sockets, row, state + 3),
+        .local_port = cell(sockets, row, state + 4),
+        .buffered = strtoull(cell(sockets, row, sockets->column_count - BUFFER_COLUMNS), NULL, 10),
         .needs_close = text_equal(cell(sockets, row, ptr - 1), "1"),
         .self = cell(sockets, row, ptr),
         .link = cell(sockets, row, ptr + 1),
@@ -160,6 +168,56 @@ void stuck_plan_ends(
             plan->left_count++;
         }
     }
+}
+
+static bool is_stranded(
+    const struct row *row, const struct stuck_addresses *lost, struct connection *connection)
+{
+    if (!text_starts_with(row->state, "cl_") || !ip_parse(row->local_address, &connection->here) ||
+        !ip_parse(row->address, &connection->there)) {
+        return false;
+    }
+    connection->here_port = (uint16_t)strtoul(row->local_port, NULL, 10);
+    connection->there_port = (uint16_t)strtoul(row->port, NULL, 10);
+    for (uint32_t i = 0; i < lost->count; i++) {
+        if (ip_equal(&lost->items[i], &connection->here)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void stuck_plan_stranded(
+    const struct sql_result *sockets, const struct stuck_addresses *lost, struct stuck_plan *plan,
+    struct stuck_stranded *left)
+{
+    for (uint32_t i = 0; i < sockets->row_count; i++) {
+        const struct row row = read_row(sockets, i);
+
+        if (!is_stranded(&row, lost, &left->connections[left->count])) {
+            continue;
+        }
+        if (row.id[0] != '\0') {
+            text_print(
+                plan->commands[plan->count++].text, STUCK_COMMAND_SIZE, "KILL_CLIENT %s", row.id);
+            continue;
+        }
+        left->count++;
+        if (text_equal(row.state, "cl_waiting")) {
+            left->waiting_count++;
+            left->most_buffered = u64_max(left->most_buffered, row.buffered);
+        }
+    }
+}
+
+uint64_t stuck_buffer_size(const struct sql_result *config)
+{
+    for (uint32_t i = 0; i < config->row_count; i++) {
+        if (text_equal(cell(config, i, 0), "pkt_buf")) {
+            return strtoull(cell(config, i, 1), NULL, 10);
+        }
+    }
+    return 0;
 }
 
 /* Its last columns are "paused" and "disabled". */

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "pgctl/os/connection_sys.h"
 #include "pgctl/sql/sql_pq.h"
 
 #define STUCK_ADDRESS_SIZE 64
@@ -45,5 +46,29 @@ void stuck_plan_ends(
 
 /* `databases` is the answer to SHOW DATABASES. The plan resumes those that are paused. */
 void stuck_plan_resumes(const struct sql_result *databases, struct stuck_plan *plan);
+
+#define STUCK_ADDRESSES_MAX 4
+
+/* The floating addresses, while another node has them. */
+struct stuck_addresses {
+    uint32_t count;
+    struct ip items[STUCK_ADDRESSES_MAX];
+};
+
+/* The clients that came by those addresses, and that PgBouncer has no command for. */
+struct stuck_stranded {
+    struct connection *connections; /* The caller gives room for one for each row. */
+    uint32_t count;
+    uint32_t waiting_count;
+    uint64_t most_buffered; /* Bytes, of one that waits. */
+};
+
+/* `sockets` is the answer to SHOW SOCKETS. Each such client goes into the plan or into `left`. */
+void stuck_plan_stranded(
+    const struct sql_result *sockets, const struct stuck_addresses *lost, struct stuck_plan *plan,
+    struct stuck_stranded *left);
+
+/* `config` is the answer to SHOW CONFIG. Returns pkt_buf; 0 if it is not there. */
+uint64_t stuck_buffer_size(const struct sql_result *config);
 
 #endif

@@ -12,6 +12,13 @@
  * After each RELOAD we look for connections that are meant for the primary and still wait for
  * another member, and end them (pgbouncer_stuck_pq.c). So nobody needs to know whether the change
  * was planned: after a planned one there are none, and a suspension changes no address.
+ *
+ * A client that came by the floating address is stranded when that moves. It has got an error from
+ * the next holder, but PgBouncer does not know that, and would run what it has queued. So a sweep
+ * ends those clients before RELOAD and RESUME. Before 1.24 there is no KILL_CLIENT, and KILL is
+ * refused in a pause. There the kernel ends their connections, which PgBouncer notices because it
+ * reads once more before it goes on. That fails if its buffer is full or more bytes wait. Only then
+ * a short query_wait_timeout ends all clients that wait, and RELOAD takes that setting back.
  */
 #include "pgctl/sql/pgbouncer_uv.h"
 
@@ -44,6 +51,30 @@ enum state {
     STATE_HELD,    /* They wait. */
 };
 
+#define EXPIRE_MS 3000 /* PgBouncer looks at its time limits three times a second. */
+
+enum sweep {
+    SWEEP_DONE,
+    SWEEP_LOOK,
+    SWEEP_MEASURE, /* How large is its buffer? */
+    SWEEP_ABORT,   /* A worker thread has `abort`. */
+    SWEEP_EXPIRE,
+    SWEEP_AWAIT,
+};
+
+static const char *const sweep_commands[] = {
+    [SWEEP_LOOK] = "SHOW SOCKETS",
+    [SWEEP_MEASURE] = "SHOW CONFIG",
+    [SWEEP_EXPIRE] = "SET query_wait_timeout = '0.05'",
+    [SWEEP_AWAIT] = "SHOW SOCKETS",
+};
+
+struct abort {
+    uv_work_t work;
+    struct stuck_stranded stranded;
+    struct err doubt; /* Why a queued statement might run all the same; "": none can. */
+};
+
 /* One process of PgBouncer. */
 struct console {
     struct pgbouncer *pgbouncer;
@@ -57,13 +88,18 @@ struct console {
     bool must_reload;       /* Even if that file has not changed. */
     bool fails;             /* The log says so. */
     bool rests;             /* It has failed, and is tried again when the timer is over. */
-    bool logs_in;           /* It logs in at a server. We look again when the timer is over. */
+    bool logs_in;           /* It logs in at a server, or a sweep waits. The timer looks again. */
     bool may_pause;         /* It does not, or we have waited long enough. */
     bool may_be_stuck;      /* It has read the file, and we have not looked at its sockets since. */
     bool may_be_killed;     /* A KILL may have had no RESUME. */
     char *led;              /* See stuck_list_led(); NULL: it was not asked since the RELOAD. */
     struct stuck_plan plan; /* These commands go before all others. */
     uint32_t done_count;    /* Of them. */
+    bool must_sweep;        /* A sweep begins when the last command has ended. */
+    enum sweep sweep;
+    struct abort abort;
+    bool has_short_timeout; /* Until a RELOAD has succeeded. */
+    uint64_t expire_ms;     /* When SWEEP_AWAIT began. */
 };
 
 struct pgbouncer {
@@ -97,6 +133,7 @@ struct pgbouncer {
 
     struct stuck_server *others; /* Beside the primary that is in `host`. */
     uint32_t other_count;
+    struct stuck_addresses lost;
 
     uint32_t count;
     struct console consoles[CONF_POOLERS_MAX];
@@ -109,6 +146,7 @@ static void finish_closing(struct pgbouncer *pgbouncer)
     if (pgbouncer->is_closed && pgbouncer->open_count == 0 && !pgbouncer->write.is_running) {
         for (uint32_t i = 0; i < pgbouncer->count; i++) {
             free(pgbouncer->consoles[i].led);
+            free(pgbouncer->consoles[i].abort.stranded.connections);
         }
         free(pgbouncer->others);
         free(pgbouncer);
@@ -261,7 +299,11 @@ static void fail(struct console *console, const char *why)
     console->rests = true;
     console->state = STATE_UNKNOWN;
     console->read_number = 0;
-    console->must_reload = console->pgbouncer->has_certificate;
+    console->must_reload = console->pgbouncer->has_certificate || console->has_short_timeout;
+    console->must_sweep = console->pgbouncer->lost.count > 0;
+    if (console->sweep != SWEEP_ABORT) {
+        console->sweep = SWEEP_DONE;
+    }
     hang_up(console);
     if (console->plan.count > 0) {
         console->may_be_killed = console->pgbouncer->conf->kill_on_failover;
@@ -277,6 +319,12 @@ static const char *next_command(const struct console *console)
 
     if (console->plan.count > 0) {
         return console->plan.commands[console->done_count].text;
+    }
+    if (console->sweep != SWEEP_DONE) {
+        return sweep_commands[console->sweep];
+    }
+    if (console->has_short_timeout && console->must_reload) {
+        return "RELOAD"; /* Even if the next pause has begun. */
     }
     if (pgbouncer->holds && console->state == STATE_HELD) {
         return NULL;
@@ -364,6 +412,106 @@ static void make_plan(struct console *console, const char *command, const struct
     }
 }
 
+static void look_for_stranded(struct console *console, const struct sql_result *sockets)
+{
+    struct stuck_stranded *stranded = &console->abort.stranded;
+    const size_t room = (size_t)sockets->row_count + 1;
+
+    free(stranded->connections);
+    *stranded = (struct stuck_stranded){.connections = calloc(room, sizeof(struct connection))};
+    console->plan.commands = calloc(room, sizeof *console->plan.commands);
+    ASSERT(stranded->connections != NULL && console->plan.commands != NULL);
+    stuck_plan_stranded(sockets, &console->pgbouncer->lost, &console->plan, stranded);
+    if (console->sweep == SWEEP_LOOK && console->plan.count + stranded->count > 0) {
+        log_info(
+            "PgBouncer at %s: %u clients came by the floating address, and are ended",
+            console->host, console->plan.count + stranded->count);
+    }
+    if (console->plan.count == 0) {
+        drop_plan(console);
+    }
+}
+
+static void work_abort(uv_work_t *work)
+{
+    struct abort *job = container_of(work, struct abort, work);
+    struct err err;
+
+    for (uint32_t i = 0; i < job->stranded.count; i++) {
+        if (connection_abort(&job->stranded.connections[i], &err) != STATUS_OK) {
+            job->doubt = err;
+        }
+    }
+}
+
+static void on_aborted(uv_work_t *work, int status)
+{
+    struct console *console = container_of(work, struct console, abort.work);
+
+    ASSERT(status == 0); /* It is never cancelled. */
+    console->sweep = SWEEP_DONE;
+    if (console->abort.doubt.text[0] != '\0' && console->abort.stranded.waiting_count > 0) {
+        log_warning(
+            "PgBouncer at %s: all clients that wait are ended, because %s; PgBouncer 1.24 would "
+            "spare those of other addresses",
+            console->host, console->abort.doubt.text);
+        console->sweep = SWEEP_EXPIRE;
+        console->has_short_timeout = true;
+        console->must_reload = true;
+    }
+    advance(console->pgbouncer);
+}
+
+static void begin_abort(struct console *console, const struct sql_result *config)
+{
+    struct abort *job = &console->abort;
+    int rc;
+
+    job->doubt.text[0] = '\0';
+    if (job->stranded.most_buffered >= stuck_buffer_size(config)) {
+        (void)ERR(&job->doubt, FULL, "a queued statement fills its buffer");
+    }
+    console->sweep = SWEEP_ABORT;
+    rc = uv_queue_work(console->pgbouncer->loop, &job->work, work_abort, on_aborted);
+    ASSERT(rc == 0); /* It refuses only a missing work function. */
+}
+
+static void await_expiry(struct console *console, const struct sql_result *sockets)
+{
+    look_for_stranded(console, sockets);
+    if (console->abort.stranded.waiting_count == 0) {
+        console->sweep = SWEEP_DONE;
+    } else if (time_since(clock_boot_ms(), console->expire_ms) >= EXPIRE_MS) {
+        log_error(
+            "PgBouncer at %s keeps clients of the floating address, so what they have queued may "
+            "still run",
+            console->host);
+        console->sweep = SWEEP_DONE;
+    } else {
+        console->logs_in = true;
+        try_again_later(console->pgbouncer, LOOK_MS);
+    }
+}
+
+static void note_sweep(struct console *console, const struct sql_result *result)
+{
+    if (result->failure != SQL_FAILURE_NONE) { /* The other clients must go on. */
+        log_error("PgBouncer at %s refuses %s: %s", console->host, console->command, result->text);
+        console->sweep = SWEEP_DONE;
+    } else if (console->sweep == SWEEP_LOOK) {
+        look_for_stranded(console, result);
+        console->sweep = console->abort.stranded.count > 0 ? SWEEP_MEASURE : SWEEP_DONE;
+    } else if (console->sweep == SWEEP_MEASURE) {
+        begin_abort(console, result);
+    } else if (console->sweep == SWEEP_EXPIRE) {
+        console->expire_ms = clock_boot_ms();
+        console->sweep = SWEEP_AWAIT;
+    } else {
+        await_expiry(console, result);
+    }
+    console->command = NULL;
+}
+
 /* A refusal does not stop the plan. Usually the client has gone by itself. */
 static void note_step(struct console *console, const struct sql_result *result)
 {
@@ -383,6 +531,9 @@ static void note_success(struct console *console, const char *command)
     const struct pgbouncer *pgbouncer = console->pgbouncer;
 
     console->fails = false;
+    if (text_equal(command, "RELOAD")) {
+        console->has_short_timeout = false;
+    }
     if (text_equal(command, "RELOAD") && pgbouncer->written_number == 0) {
         log_info("PgBouncer at %s has read its certificate again", console->host);
     } else if (text_equal(command, "RELOAD")) {
@@ -407,10 +558,12 @@ static void on_result(void *owner, const struct sql_result *result)
     const char *command = console->command;
     /* "already suspended/paused", "pooler is not paused/suspended". There is no code for it. */
     const bool is_so = strstr(result->text, "paused") != NULL;
+    const bool has_answered = result->failure == SQL_FAILURE_NONE || result->sqlstate[0] != '\0';
 
-    if (console->plan.count > 0 &&
-        (result->failure == SQL_FAILURE_NONE || result->sqlstate[0] != '\0')) {
+    if (console->plan.count > 0 && has_answered) {
         note_step(console, result);
+    } else if (console->sweep != SWEEP_DONE && has_answered) {
+        note_sweep(console, result);
     } else if (result->failure == SQL_FAILURE_NONE || is_so) {
         console->command = NULL;
         if (text_equal(command, "SHOW SERVERS")) {
@@ -509,7 +662,7 @@ static void start_rescuer(struct console *console)
     run_spec_init(&spec);
     run_spec_shell(
         &spec, "hash psql || exit; trap '' PIPE; while echo; do sleep 0.05; done; "
-               "exec psql >/dev/null 2>&1 -Xw -d pgbouncer -c RESUME");
+               "exec psql >/dev/null 2>&1 -Xw -d pgbouncer -c RELOAD -c RESUME");
     run_spec_arg(&spec, "--host=%s", console->host);
     run_spec_arg(&spec, "--port=%d", (int)conf->port);
     run_spec_env(&spec, "PGUSER=%s", conf->username == NULL ? "" : conf->username);
@@ -562,6 +715,13 @@ static bool advance_console(struct console *console)
         (console->state == STATE_OPEN || console->rests)) {
         run_kill(console->rescuer);
     }
+    if (console->sweep == SWEEP_ABORT) {
+        return false;
+    }
+    if (console->must_sweep && console->sweep == SWEEP_DONE && !pgbouncer->holds) {
+        console->must_sweep = false;
+        console->sweep = SWEEP_LOOK;
+    }
     command = next_command(console);
     if (command == NULL) {
         hang_up(console);
@@ -570,7 +730,7 @@ static bool advance_console(struct console *console)
     if (console->rests) {
         return true;
     }
-    if (pgbouncer->holds && console->logs_in) {
+    if ((pgbouncer->holds || console->sweep == SWEEP_AWAIT) && console->logs_in) {
         return false;
     }
     tell(console, command);
@@ -623,7 +783,7 @@ struct pgbouncer *pgbouncer_open(uv_loop_t *loop, const struct conf_pgbouncer *c
     return pgbouncer;
 }
 
-void pgbouncer_hold(struct pgbouncer *pgbouncer, bool holds)
+static void hold(struct pgbouncer *pgbouncer, bool holds, bool at_once)
 {
     if (pgbouncer->holds != holds) {
         pgbouncer->holds = holds;
@@ -631,7 +791,30 @@ void pgbouncer_hold(struct pgbouncer *pgbouncer, bool holds)
         for (uint32_t i = 0; i < pgbouncer->count; i++) {
             pgbouncer->consoles[i].rests = false;
             pgbouncer->consoles[i].logs_in = false;
-            pgbouncer->consoles[i].may_pause = false;
+            pgbouncer->consoles[i].may_pause = at_once;
+        }
+        advance(pgbouncer);
+    }
+}
+
+void pgbouncer_hold(struct pgbouncer *pgbouncer, bool holds)
+{
+    hold(pgbouncer, holds, false);
+}
+
+void pgbouncer_hold_at_once(struct pgbouncer *pgbouncer)
+{
+    hold(pgbouncer, true, true);
+}
+
+void pgbouncer_set_lost(struct pgbouncer *pgbouncer, const struct stuck_addresses *lost)
+{
+    const bool is_new = lost->count > pgbouncer->lost.count;
+
+    pgbouncer->lost = *lost;
+    if (is_new) {
+        for (uint32_t i = 0; i < pgbouncer->count; i++) {
+            pgbouncer->consoles[i].must_sweep = true;
         }
         advance(pgbouncer);
     }

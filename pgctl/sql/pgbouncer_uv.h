@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "conf/conf.h"
+#include "pgctl/sql/pgbouncer_stuck_pq.h"
 
 struct pgbouncer;
 
@@ -22,11 +23,17 @@ struct pgbouncer *pgbouncer_open(uv_loop_t *loop, const struct conf_pgbouncer *c
 /* Clients wait as soon as their transactions have ended, or they go on. */
 void pgbouncer_hold(struct pgbouncer *pgbouncer, bool holds);
 
+/* The same for a primary that is lost. It does not wait for logins, which fail anyway. */
+void pgbouncer_hold_at_once(struct pgbouncer *pgbouncer);
+
+/* Clients that came by these addresses are ended, before any client goes on. */
+void pgbouncer_set_lost(struct pgbouncer *pgbouncer, const struct stuck_addresses *lost);
+
 /* Clients are led to this server, if the settings leave that to us. True if it is a new one. Then
  * name the other servers of the cluster at once. */
 bool pgbouncer_lead_to(struct pgbouncer *pgbouncer, const char *host, uint16_t port);
 
-/* PgBouncer is to read its files again, because a certificate among them has changed. */
+/* PgBouncer is to read its files again, because a certificate or the logins have changed. */
 void pgbouncer_reload(struct pgbouncer *pgbouncer);
 
 /* Connections that were meant for the primary and still wait at this numeric address are ended. */

@@ -245,6 +245,59 @@ static void test_nobody_waits_for_ever_for_a_primary_that_does_not_come(void **s
     }
 }
 
+static void hold_after_crash(uint64_t id)
+{
+    lab_node(lab, id)->settings.hold_after_crash_ms = PATIENCE_MS;
+    lab_daemon_starts(lab, id);
+    lab_run(lab, 4000);
+    assert_true(nobody_waits(lab));
+}
+
+static bool only_other_waits(const struct lab *any)
+{
+    return count_waiting(any) == 1 && any->nodes[OTHER - 1].pooler.clients_wait;
+}
+
+static void test_only_with_the_key_clients_wait_after_a_crash(void **state)
+{
+    (void)state;
+    hold_after_crash(OTHER);
+    lab_postgres_dies(lab, PRIMARY);
+    lab_until(lab, only_other_waits, 100);
+    lab_until(lab, next_epoch_serves, PATIENCE_MS / 2);
+    lab_until(lab, nobody_waits, 200);
+}
+
+static void test_the_wait_after_a_crash_is_bounded(void **state)
+{
+    (void)state;
+    hold_after_crash(OTHER);
+    lab_node(lab, CANDIDATE)->pg.promote_ms = 10 * HOLD_MS;
+    lab_node(lab, OTHER)->pg.promote_ms = 10 * HOLD_MS;
+    lab_power_off(lab, PRIMARY);
+    lab_until(lab, only_other_waits, 10000);
+    lab_run(lab, PATIENCE_MS - 500);
+    assert_true(only_other_waits(lab));
+    lab_run(lab, 1000);
+    for (uint32_t i = 0; i < 1000; i++) {
+        assert_true(nobody_waits(lab));
+        lab_step(lab);
+    }
+}
+
+static void test_a_restart_of_the_primarys_daemon_is_no_crash(void **state)
+{
+    (void)state;
+    hold_after_crash(OTHER);
+    lab_daemon_dies(lab, PRIMARY);
+    lab_run(lab, 100);
+    lab_daemon_starts(lab, PRIMARY);
+    for (uint32_t i = 0; i < 1000; i++) {
+        assert_true(nobody_waits(lab));
+        lab_step(lab);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
@@ -260,6 +313,9 @@ int main(void)
         TEST(test_clients_wait_through_a_failover_that_comes_between),
         TEST(test_a_daemon_that_starts_leads_nobody_to_an_old_primary),
         TEST(test_nobody_waits_for_ever_for_a_primary_that_does_not_come),
+        TEST(test_only_with_the_key_clients_wait_after_a_crash),
+        TEST(test_the_wait_after_a_crash_is_bounded),
+        TEST(test_a_restart_of_the_primarys_daemon_is_no_crash),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "conf/hba.h"
+#include "conf/pooler.h"
 
 #define BLANKS    " \t"
 #define LINE_SIZE 8192
@@ -102,7 +103,7 @@ static struct node *rewrite(
 static bool is_for_nodes(const struct line *line, const struct access_change *change)
 {
     return lists(line, FIELD_DATABASE, "replication") || lists(line, FIELD_USER, "all") ||
-           lists(line, FIELD_USER, change->superuser) ||
+           lists(line, FIELD_USER, change->superuser) || lists(line, FIELD_USER, POOLER_ROLE) ||
            lists(line, FIELD_USER, change->rewind_user);
 }
 

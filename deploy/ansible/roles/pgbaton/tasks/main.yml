@@ -112,3 +112,7 @@
     # Only now each daemon knows the keys of this release.
     - name: Configure the cluster
       ansible.builtin.import_tasks: configure.yml
+
+    - name: Set up connection pooling
+      ansible.builtin.include_tasks: pgbouncer.yml
+      when: pgbaton_pgbouncer | bool and pgbaton_down | length == 0 and not ansible_check_mode

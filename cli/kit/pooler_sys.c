@@ -1,0 +1,69 @@
+#include "cli/kit/pooler_sys.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/file_sys.h"
+#include "cli/kit/server_sys.h"
+#include "cli/member.h"
+#include "conf/pooler.h"
+
+#define ANSWER_MS 10000 /* Longer than a planned change holds a login back. */
+
+static enum status try_login(
+    const struct conf_pgbouncer *conf, struct sql_setting settings[], size_t count, struct err *err)
+{
+    char path[PATH_MAX];
+    char line[256];
+    char password[POOLER_PASSWORD_SIZE];
+    enum status status = STATUS_REFUSED;
+    struct sql_pq *pq;
+
+    text_print(path, sizeof path, "%s/" POOLER_USERS_FILE, conf->directory);
+    if (file_read(path, line, sizeof line, NULL, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (!text_starts_with(line, POOLER_USERS_BEGIN)) {
+        return ERR(err, CORRUPT, "%s is not as the daemon writes it", path);
+    }
+    text_copy_cut(password, sizeof password, &line[strlen(POOLER_USERS_BEGIN)]);
+    count = login_add(settings, count, "dbname", POOLER_DATABASE);
+    count = login_add(settings, count, "user", POOLER_ROLE);
+    count = login_add(settings, count, "password", password);
+    if (sql_pq_has_require_auth()) {
+        count = login_add(settings, count, "require_auth", LOGIN_NOT_CLEAR);
+    }
+    pq = sql_pq_create(settings, count);
+    if (server_await(pq, SQL_PQ_IDLE, ANSWER_MS, err) == SQL_FAILURE_NONE) {
+        sql_pq_send(pq, "SELECT FROM " POOLER_ROLE ".lookup('')");
+        if (server_await(pq, SQL_PQ_DONE, ANSWER_MS, err) == SQL_FAILURE_NONE) {
+            status = sql_pq_result(pq)->failure == SQL_FAILURE_NONE
+                         ? STATUS_OK
+                         : ERR(err, REFUSED, "%s", sql_pq_result(pq)->text);
+        }
+    }
+    sql_pq_destroy(pq);
+    return status;
+}
+
+enum status pooler_try_through(const struct conf_pgbouncer *conf, struct err *err)
+{
+    struct sql_setting settings[SQL_SETTINGS_MAX];
+    const size_t count = login_add(settings, 0, "host", node_text(conf->hosts->first));
+    char port[12];
+
+    (void)snprintf(port, sizeof port, "%d", (int)conf->port);
+    return try_login(conf, settings, login_add(settings, count, "port", port), err);
+}
+
+enum status pooler_try_member(
+    const struct conf_pgbouncer *conf, const struct conf_user *tls, const struct node *member,
+    struct err *err)
+{
+    struct sql_setting settings[SQL_SETTINGS_MAX];
+    size_t count = login_add(settings, 0, "host", member_field(member, "host"));
+
+    count = login_add(settings, count, "port", member_field(member, "port"));
+    return try_login(conf, settings, login_add_tls(tls, settings, count), err);
+}

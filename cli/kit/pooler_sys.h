@@ -1,0 +1,20 @@
+/*
+ * cli/kit/pooler_sys.h - logins as the role of PgBouncer's auth_query.
+ *
+ * The settings must have pgbouncer.directory, where the password is, and pgbouncer.hosts.
+ */
+#ifndef PGBATON_CLI_KIT_POOLER_SYS_H
+#define PGBATON_CLI_KIT_POOLER_SYS_H
+
+#include "base/status.h"
+#include "conf/conf.h"
+
+/* Logs in through this node's PgBouncer, and has the primary run the function of auth_query. */
+MUST_CHECK enum status pooler_try_through(const struct conf_pgbouncer *conf, struct err *err);
+
+/* The same at the PostgreSQL of a member, with the settings for TLS that `tls` has. */
+MUST_CHECK enum status pooler_try_member(
+    const struct conf_pgbouncer *conf, const struct conf_user *tls, const struct node *member,
+    struct err *err);
+
+#endif

@@ -1,0 +1,337 @@
+/*
+ * `pgbouncer enable` and `disable`. The command makes the settings and the unit. All that changes
+ * later is the daemon's work: the way to the primary, the role, its password, and pg_hba.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/cmd.h"
+#include "cli/kit/await.h"
+#include "cli/kit/operation_sys.h"
+#include "cli/kit/place_sys.h"
+#include "cli/kit/pooler_sys.h"
+#include "cli/kit/run_sys.h"
+#include "cli/kit/settings_file_sys.h"
+#include "cli/member.h"
+#include "cli/pgbouncer/pooling.h"
+
+#define HOLD_SECONDS "10"
+#define HBA_PATH     POOLING_DIRECTORY "/" POOLER_HBA_FILE
+#define WAYS         "Then run this command again, or take it back with `pgbouncer disable`"
+
+/* --- The settings of this node --- */
+
+static bool is(const char *value, const char *text)
+{
+    return value != NULL && text_equal(value, text);
+}
+
+static void add_keys(const struct conf_pgbouncer *conf, const struct settings_file *file)
+{
+    struct tree *tree = file->tree;
+
+    if (conf->directory != NULL) {
+        return;
+    }
+    if (conf->hosts == NULL) {
+        tree_put_path(tree, file->root, "pgbouncer.hosts", tree_string(tree, POOLING_SOCKETS));
+        tree_put_path(
+            tree, file->root, "pgbouncer.databases_file", tree_string(tree, POOLING_DATABASES));
+    }
+    tree_put_path(tree, file->root, "pgbouncer.directory", tree_string(tree, POOLING_DIRECTORY));
+    if (tree_get(file->root, "pgbouncer.hold_after_crash") == NULL) {
+        tree_put_path(
+            tree, file->root, "pgbouncer.hold_after_crash",
+            tree_scalar(tree, NODE_INT, HOLD_SECONDS));
+    }
+}
+
+/* What `setup --pgbouncer` or the user has set stays. */
+static void remove_keys(const struct settings_file *file)
+{
+    struct node *section = tree_child_mutable(file->root, "pgbouncer");
+
+    if (section == NULL || !is(member_field(section, "directory"), POOLING_DIRECTORY)) {
+        return;
+    }
+    (void)tree_remove(section, "directory");
+    if (is(member_field(section, "hold_after_crash"), HOLD_SECONDS)) {
+        (void)tree_remove(section, "hold_after_crash");
+    }
+    if (is(member_field(section, "databases_file"), POOLING_DATABASES)) {
+        (void)tree_remove(section, "databases_file");
+        (void)tree_remove(section, "hosts");
+    }
+    if (section->count == 0) {
+        (void)tree_remove(file->root, "pgbouncer");
+    }
+}
+
+static enum status plan_settings(
+    const struct pooling *job, struct settings_file *file, struct err *err)
+{
+    const enum status status = settings_file_read(job->node.path, &job->ctl->tree, file, err);
+
+    if (status == STATUS_OK && job->enables) {
+        add_keys(&job->node.file.conf.pgbouncer, file);
+    } else if (status == STATUS_OK) {
+        remove_keys(file);
+    }
+    return status;
+}
+
+/* The key of the section pgbouncer that is meant for another PgBouncer; NULL: none. */
+static const char *find_foreign_key(const struct conf_pgbouncer *conf)
+{
+    if (conf->directory != NULL &&
+        (!is(conf->directory, POOLING_DIRECTORY) || conf->hosts == NULL)) {
+        return "directory";
+    }
+    if (conf->hosts != NULL && (conf->hosts->count != 1 || conf->databases_file == NULL ||
+                                node_text(conf->hosts->first)[0] != '/')) {
+        return "hosts";
+    }
+    if (!is(conf->username, "pgbouncer")) {
+        return "username";
+    }
+    if (conf->databases == NULL) {
+        return NULL;
+    }
+    /* With another name for a database or a role, pg_hba would judge the wrong login. */
+    for (const struct node *at = conf->databases->first; at != NULL; at = at->next) {
+        const char *options = node_text(at) == NULL ? "" : node_text(at);
+
+        if (strstr(options, "dbname") != NULL || strstr(options, "user") != NULL) {
+            return "databases";
+        }
+    }
+    if (tree_child(conf->databases, "*") == NULL &&
+        tree_child(conf->databases, POOLER_DATABASE) == NULL) {
+        return "databases";
+    }
+    return NULL;
+}
+
+static int look_at_settings(void *argument)
+{
+    const struct pooling *job = argument;
+    const char *key = find_foreign_key(&job->node.file.conf.pgbouncer);
+    struct settings_file file;
+    struct err err;
+
+    if (job->enables && job->node.file.conf.witness) {
+        return ctl_error("a witness gets no PgBouncer; run this on the nodes with PostgreSQL");
+    }
+    if (job->enables && key != NULL) {
+        return ctl_error(
+            "%s: pgbouncer.%s is meant for a PgBouncer of your own; remove that key",
+            job->node.path, key);
+    }
+    if (plan_settings(job, &file, &err) != STATUS_OK ||
+        settings_file_try(job->node.path, &file, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return CTL_OK;
+}
+
+static int write_settings(void *argument)
+{
+    struct pooling *job = argument;
+    const char *path = job->node.path;
+    struct settings_file file;
+    struct this_node changed;
+    struct place_user user;
+    struct err err;
+
+    if (job->enables && (place_find_user(&user, &err) != STATUS_OK ||
+                         place_make_dirs(POOLING_DIRECTORY, &user, &err) != STATUS_OK)) {
+        return ctl_fail(&err);
+    }
+    if (is(job->node.file.conf.pgbouncer.directory, POOLING_DIRECTORY) == job->enables) {
+        return CTL_OK;
+    }
+    /* Rules of an earlier time would pass for a sign that the daemon has these settings. */
+    if ((job->enables && file_remove(HBA_PATH, &err) != STATUS_OK) ||
+        plan_settings(job, &file, &err) != STATUS_OK ||
+        settings_file_write(path, &file, &err) != STATUS_OK ||
+        this_node_load(path, &changed, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    conf_unload(&job->node.file);
+    job->node = changed;
+    this_node_apply(&job->node, job->config);
+    job->has_changed = true;
+    return CTL_OK;
+}
+
+/* Only a daemon that has the new settings writes the rules, and `disable` removes them later. */
+static int restart_daemon(void *argument)
+{
+    const struct pooling *job = argument;
+    const char *const arguments[] = {
+        "/proc/self/exe", "-c", job->node.path, "restart-daemon", NULL};
+    const bool is_done = job->enables ? file_exists(HBA_PATH) : !file_exists(POOLING_DIRECTORY);
+    char output[1024];
+
+    if (!is_done && this_node_runs(job->node.file.conf.raft.data_dir) &&
+        run_program(arguments, output, sizeof output) != 0) {
+        return ctl_error("the daemon does not take its new settings: %s", output);
+    }
+    return CTL_OK;
+}
+
+/* --- The logins --- */
+
+static enum status try_member(const struct pooling *job, const struct node *member, struct err *err)
+{
+    return pooler_try_member(
+        &job->node.file.conf.pgbouncer, &job->node.postgresql.replication, member, err);
+}
+
+static int await_rules(void *argument)
+{
+    const struct pooling *job = argument;
+    struct await await = await_begin(NULL, POOLING_WAIT_MS, POOLING_POLL_MS);
+    struct err err;
+
+    while (!file_exists(HBA_PATH) || !file_exists(job->node.file.conf.pgbouncer.databases_file)) {
+        await_tell(&await, "Waiting until the daemon has the primary's pg_hba.");
+        if (await_more(&await)) {
+            continue;
+        }
+        if (try_member(job, member_find_leader(job->cluster), &err) == STATUS_OK) {
+            return ctl_error("the daemon has not written PgBouncer's files; see `list`. " WAYS);
+        }
+        (void)printf("The pg_hba of each node must let these logins in:\n");
+        pooling_print_lines(job, POOLER_DATABASE " " POOLER_ROLE);
+        return ctl_error("the primary does not let " POOLER_ROLE " in: %s. " WAYS, err.text);
+    }
+    return CTL_OK;
+}
+
+/* A replica may be down or far behind, so its refusal is only told. */
+static void try_replicas(const struct pooling *job)
+{
+    struct err err;
+
+    for (const struct node *at = member_first(job->cluster, "members"); at != NULL; at = at->next) {
+        if (!member_is_witness(at) && try_member(job, at, &err) != STATUS_OK) {
+            (void)printf(
+                "Warning: this PgBouncer would not get in if %s were the primary now: %s\n",
+                member_field(at, "name"), err.text);
+        }
+    }
+}
+
+static int log_in(void *argument)
+{
+    const struct pooling *job = argument;
+    const struct conf *conf = &job->node.file.conf;
+    struct await await = await_begin(NULL, POOLING_WAIT_MS, POOLING_POLL_MS);
+    struct err err;
+
+    while (pooler_try_through(&conf->pgbouncer, &err) != STATUS_OK) {
+        await_tell(&await, "Waiting for a login through PgBouncer: %s", err.text);
+        if (!await_more(&await)) {
+            return ctl_error(
+                "a login through PgBouncer fails: %s. See `journalctl -u pgbouncer`. " WAYS,
+                err.text);
+        }
+    }
+    try_replicas(job);
+    (void)printf("PostgreSQL sees its clients come from the nodes. Unless pg_hba lets them in from "
+                 "there, add:\n");
+    pooling_print_lines(job, "DATABASE ROLE");
+    (void)printf(
+        "PgBouncer runs on %s, and a login through it has reached the primary. Open port %d to "
+        "clients.\n",
+        conf->name, (int)conf->pgbouncer.port);
+    return CTL_OK;
+}
+
+/* --- The command --- */
+
+static const struct operation_step enabling[] = {
+    {"look",     look_at_settings,        NULL, OPERATION_CHECK, 0},
+    {"machine",  pooling_look_at_machine, NULL, OPERATION_CHECK, 0},
+    {"cluster",  pooling_look_at_cluster, NULL, OPERATION_CHECK, 0},
+    {"server",   pooling_look_at_server,  NULL, OPERATION_CHECK, 0},
+    {"config",   pooling_change_config,   NULL, OPERATION_ASK,   0},
+    {"settings", write_settings,          NULL, OPERATION_ASK,   0},
+    {"daemon",   restart_daemon,          NULL, OPERATION_ASK,   0},
+    {"rules",    await_rules,             NULL, OPERATION_ASK,   0},
+    {"ini",      pooling_write_ini,       NULL, OPERATION_ASK,   0},
+    {"start",    pooling_start,           NULL, OPERATION_ASK,   0},
+    {"login",    log_in,                  NULL, OPERATION_ASK,   0},
+    {NULL,       NULL,                    NULL, OPERATION_ASK,   0},
+};
+
+static const struct operation_step disabling[] = {
+    {"look",     look_at_settings,        NULL, OPERATION_CHECK, 0},
+    {"machine",  pooling_look_at_machine, NULL, OPERATION_CHECK, 0},
+    {"cluster",  pooling_look_at_cluster, NULL, OPERATION_CHECK, 0},
+    {"stop",     pooling_stop,            NULL, OPERATION_ASK,   0},
+    {"settings", write_settings,          NULL, OPERATION_ASK,   0},
+    {"daemon",   restart_daemon,          NULL, OPERATION_ASK,   0},
+    {"files",    pooling_remove_files,    NULL, OPERATION_ASK,   0},
+    {"config",   pooling_change_config,   NULL, OPERATION_ASK,   0},
+    {"role",     pooling_finish_config,   NULL, OPERATION_ASK,   0},
+    {NULL,       NULL,                    NULL, OPERATION_ASK,   0},
+};
+
+static const struct operation_step *steps(const void *argument)
+{
+    const struct pooling *job = argument;
+
+    return job->enables ? enabling : disabling;
+}
+
+static const struct operation_kind kind = {.name = "pgbouncer", .steps = steps};
+
+static int run(struct pooling *job, bool only_checks)
+{
+    struct operation operation;
+    struct err err;
+    int status;
+
+    if (this_node_load(job->ctl->settings.path, &job->node, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    operation_init(&operation, &kind, job->ctl, NULL, job);
+    status = only_checks ? operation_check(&operation) : operation_begin(&operation);
+    conf_unload(&job->node.file);
+    if (status != CTL_OK) {
+        return status;
+    }
+    if (only_checks) {
+        (void)printf("The checks have passed.\n");
+    }
+    if (!job->has_changed) {
+        (void)printf("Nothing was changed.\n");
+    } else if (!job->enables) {
+        (void)printf("PgBouncer on this node is as it was before `pgbouncer enable`.\n");
+    }
+    return CTL_OK;
+}
+
+int cmd_pgbouncer(struct ctl *ctl, int argc, char **argv)
+{
+    struct pooling job = {.ctl = ctl};
+    bool only_checks = false;
+    const struct options_spec specs[] = {
+        OPTION_FLAG("check", 0, &only_checks, "only look whether it can be done"),
+        OPTION_FLAG(
+            "force", 0, &job.force,
+            "enable: go on even if pgbouncer.ini is in use, or max_connections is too small"),
+    };
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    const char *word = call.ok && call.count == 1 ? call.words[0] : "";
+
+    job.enables = text_equal(word, "enable");
+    if (job.enables || text_equal(word, "disable")) {
+        return run(&job, only_checks);
+    }
+    return ctl_call_usage(&call, "pgbouncer enable | disable [OPTION]...");
+}

@@ -1,0 +1,67 @@
+/*
+ * cli/pgbouncer/pooling.h - what the steps of `pgbouncer enable` and `disable` share.
+ *
+ * There is no journal. Each step looks at what is there, so either command finishes or takes back
+ * a run that was killed. Functions that return an int are steps, and get a struct pooling.
+ */
+#ifndef PGBATON_CLI_PGBOUNCER_POOLING_H
+#define PGBATON_CLI_PGBOUNCER_POOLING_H
+
+#include "cli/ctl.h"
+#include "cli/kit/node_sys.h"
+#include "conf/pooler.h"
+
+#define POOLING_PROGRAM    "/usr/sbin/pgbouncer"
+#define POOLING_DEBIAN_INI "/etc/pgbouncer/pgbouncer.ini"
+#define POOLING_INI        "/etc/pgbouncer/pgbaton.ini"
+#define POOLING_LOCAL_INI  "/etc/pgbouncer/pgbaton-local.ini"
+#define POOLING_DIRECTORY  "/var/lib/postgresql/pgbouncer"
+#define POOLING_DATABASES  POOLING_DIRECTORY "/databases.ini"
+#define POOLING_SOCKETS    "/var/run/postgresql"
+
+#define POOLING_WAIT_MS 60000
+#define POOLING_POLL_MS 250
+
+struct pooling {
+    struct ctl *ctl;
+    bool force;
+    bool enables;
+    bool has_changed;
+    bool is_last; /* No node has PgBouncer after this `disable`. */
+    struct this_node node;
+    struct node *cluster;
+    struct node *config;
+    uint32_t pool_size; /* For each database. */
+    /* What this node's server shows to clients; "": it has no TLS. */
+    char certificate[THIS_NODE_PATH_SIZE];
+    char key[THIS_NODE_PATH_SIZE];
+};
+
+/* --- survey_sys.c --- */
+
+int pooling_look_at_cluster(void *argument);
+int pooling_look_at_server(void *argument);
+
+/* Asks this node's server whether the role of auth_query exists. */
+MUST_CHECK enum status pooling_find_role(const struct pooling *job, bool *exists, struct err *err);
+
+/* --- config.c --- */
+
+/* Enters this node in pgbouncer_nodes, with the role's lines of pg_hba, or takes it out. */
+int pooling_change_config(void *argument);
+
+/* After the last node: waits until the primary has dropped the role, and removes the key. */
+int pooling_finish_config(void *argument);
+
+/* Prints the lines that the user may have to add to pg_hba. */
+void pooling_print_lines(const struct pooling *job, const char *who);
+
+/* --- service_sys.c --- */
+
+int pooling_look_at_machine(void *argument);
+int pooling_write_ini(void *argument);
+int pooling_start(void *argument);
+int pooling_stop(void *argument);
+int pooling_remove_files(void *argument);
+
+#endif

@@ -1,0 +1,357 @@
+/*
+ * PgBouncer on this machine: its program, its settings, and a drop-in for the unit of its package.
+ * The package's own files stay as they are, so dpkg asks nothing in an upgrade.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file_sys.h"
+#include "base/name.h"
+#include "cli/kit/place_sys.h"
+#include "cli/kit/run_sys.h"
+#include "cli/pgbouncer/pooling.h"
+
+#define UNIT         "pgbouncer.service"
+#define DROP_IN_DIR  "/etc/systemd/system/" UNIT ".d"
+#define DROP_IN      DROP_IN_DIR "/" PRODUCT_NAME ".conf"
+#define MADE_BY      " Made by `" CTL_NAME " pgbouncer enable`.\n"
+#define WAS_DISABLED "# The unit was disabled before.\n"
+#define LOCAL_HEAD   "; Your own settings, which win. They continue the section [pgbouncer].\n"
+#define FILE_SIZE    16384
+#define FIRST_MINOR  24
+
+#define DROP_IN_TEXT                                                           \
+    "#" MADE_BY "[Unit]\n"                                                     \
+    "# At a shutdown it stops after the daemon has handed the primary over.\n" \
+    "Before=" PRODUCT_NAME ".service\n"                                        \
+    "StartLimitIntervalSec=0\n\n"                                              \
+    "[Service]\n"                                                              \
+    "ExecStart=\n"                                                             \
+    "ExecStart=" POOLING_PROGRAM " " POOLING_INI "\n"                          \
+    "Restart=always\n"                                                         \
+    "RestartSec=500ms\n"                                                       \
+    "LimitNOFILE=65536\n"                                                      \
+    "TimeoutStopSec=10\n"
+
+/* `unit` may be NULL. */
+static enum status systemctl(const char *verb, const char *unit, struct err *err)
+{
+    const char *const arguments[] = {"systemctl", verb, unit, NULL};
+    char output[1024];
+
+    if (run_program(arguments, output, sizeof output) != 0) {
+        return ERR(err, REFUSED, "systemctl %s failed: %s", verb, output);
+    }
+    return STATUS_OK;
+}
+
+static const char *show(const char *property, char output[64])
+{
+    const char *const arguments[] = {"systemctl", "show", "--value", "-p", property, UNIT, NULL};
+
+    if (run_program(arguments, output, 64) != 0) {
+        output[0] = '\0';
+    }
+    output[strcspn(output, "\n")] = '\0';
+    return output;
+}
+
+static bool unit_has(const char *property, const char *value)
+{
+    char output[64];
+
+    return text_equal(show(property, output), value);
+}
+
+static bool file_has(const char *path, const char *words)
+{
+    char bytes[FILE_SIZE];
+    size_t length = 0;
+    struct err err;
+
+    return file_read(path, bytes, sizeof bytes, &length, &err) == STATUS_OK &&
+           memmem(bytes, length, words, strlen(words)) != NULL;
+}
+
+static bool runs_with_our_file(void)
+{
+    char pid[64];
+    char path[128];
+
+    text_print(path, sizeof path, "/proc/%s/cmdline", show("MainPID", pid));
+    return file_has(path, POOLING_INI);
+}
+
+/* --- What speaks against it --- */
+
+static int check_version(void)
+{
+    static const char name[] = "PgBouncer ";
+    const char *const arguments[] = {POOLING_PROGRAM, "--version", NULL};
+    char output[512];
+    char *end;
+    unsigned long major;
+
+    if (run_program(arguments, output, sizeof output) != 0 || !text_starts_with(output, name)) {
+        return ctl_error(POOLING_PROGRAM " does not run; install the package pgbouncer");
+    }
+    output[strcspn(output, "\n")] = '\0';
+    major = strtoul(&output[strlen(name)], &end, 10);
+    if (major < 2 && (*end != '.' || strtoul(&end[1], NULL, 10) < FIRST_MINOR)) {
+        return ctl_error(
+            "this is %s, and the command needs 1.24 or later. Install that of Debian 13, or of "
+            "PostgreSQL's own repository (PGDG). Before 1.21 a client can run another client's "
+            "prepared statement",
+            output);
+    }
+    return CTL_OK;
+}
+
+/* The file of the package names no database. */
+static bool names_databases(const char *text)
+{
+    bool is_in_section = false;
+
+    for (const char *at = text; *at != '\0'; at += strcspn(at, "\n")) {
+        at += strspn(at, " \t\r\n");
+        if (*at == '[') {
+            is_in_section = text_starts_with(at, "[databases]");
+        } else if (*at == '%' || (is_in_section && strchr(";#", *at) == NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int check_unused(void)
+{
+    char *text = NULL;
+    size_t length;
+    struct err err;
+    const enum status status = file_read_alloc(POOLING_DEBIAN_INI, 1 << 24, &text, &length, &err);
+    const bool is_used = status == STATUS_OK && names_databases(text);
+
+    free(text);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return ctl_fail(&err);
+    }
+    if (is_used) {
+        return ctl_error(POOLING_DEBIAN_INI
+                         " has databases of yours. With --force that file stays, but "
+                         "PgBouncer restarts without it, which ends its sessions");
+    }
+    return CTL_OK;
+}
+
+int pooling_look_at_machine(void *argument)
+{
+    static const char *const ours[] = {POOLING_INI, DROP_IN};
+    const struct pooling *job = argument;
+    const uint16_t port = (uint16_t)job->node.file.conf.pgbouncer.port;
+
+    if (geteuid() != 0) {
+        return ctl_error("this command changes a unit of systemd; run it with sudo");
+    }
+    if (job->enables && check_version() != CTL_OK) {
+        return CTL_FAILED;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(ours); i++) {
+        if (file_exists(ours[i]) && !file_has(ours[i], MADE_BY)) {
+            return ctl_error("%s was not made by this command; give it another name", ours[i]);
+        }
+    }
+    if (!job->enables) {
+        return CTL_OK;
+    }
+    if (!unit_has("LoadState", "loaded") || !unit_has("User", "postgres")) {
+        return ctl_error("systemd has no " UNIT " that runs as postgres, or it is masked; "
+                         "docs/pgbouncer.md says how to set PgBouncer up by hand");
+    }
+    if (unit_has("MainPID", "0") && place_knock("127.0.0.1", port, 1000) == 0) {
+        return ctl_error(
+            "another program listens at port %u; stop it, or set pgbouncer.port", (unsigned)port);
+    }
+    return job->force || file_exists(DROP_IN) ? CTL_OK : check_unused();
+}
+
+/* --- Its settings --- */
+
+static void add_setting(struct text *ini, const char *key, const char *value)
+{
+    if (value != NULL) {
+        text_addf(ini, "%s = %s\n", key, value);
+    }
+}
+
+/* Clients see the certificate of this node's server, and pg_hba says whether they need TLS. The
+ * primary is verified as by a replica. The cluster's own authority signs only its nodes, so there
+ * the name needs no check, and the daemon may write an address in its place. */
+static void add_tls(const struct pooling *job, struct text *ini)
+{
+    const struct conf_user *replica = &job->node.postgresql.replication;
+    const char *authority = job->node.file.conf.tls.authority_file;
+    const char *mode = replica->sslmode;
+
+    if (job->certificate[0] != '\0') {
+        add_setting(ini, "client_tls_sslmode", "allow");
+        add_setting(ini, "client_tls_cert_file", job->certificate);
+        add_setting(ini, "client_tls_key_file", job->key);
+    }
+    if (mode != NULL && text_equal(mode, "verify-full") && authority != NULL &&
+        replica->sslrootcert != NULL && text_equal(replica->sslrootcert, authority)) {
+        mode = "verify-ca";
+    }
+    add_setting(ini, "server_tls_sslmode", mode);
+    add_setting(ini, "server_tls_ca_file", replica->sslrootcert);
+}
+
+static void print_ini(const struct pooling *job, struct text *ini)
+{
+    const struct conf_pgbouncer *conf = &job->node.file.conf.pgbouncer;
+
+    text_addf(
+        ini,
+        ";" MADE_BY "; It writes this file anew. Your settings belong in " POOLING_LOCAL_INI ".\n"
+        "%%include %s\n\n"
+        "[users]\n" POOLER_ROLE " = pool_size=2 pool_mode=transaction\n\n"
+        "[pgbouncer]\n"
+        "listen_addr = %s\n"
+        "listen_port = %d\n"
+        "listen_backlog = 4096\n"
+        "unix_socket_dir = %s\n"
+        "auth_type = hba\n"
+        "auth_hba_file = " POOLING_DIRECTORY "/" POOLER_HBA_FILE "\n"
+        "auth_file = " POOLING_DIRECTORY "/" POOLER_USERS_FILE "\n"
+        "auth_user = " POOLER_ROLE "\n"
+        "auth_dbname = " POOLER_DATABASE "\n"
+        "auth_query = SELECT username, secret FROM " POOLER_ROLE ".lookup($1)\n"
+        "pool_mode = transaction\n"
+        "max_prepared_statements = 200\n"
+        "ignore_startup_parameters = extra_float_digits\n"
+        "max_client_conn = 10000\n"
+        "default_pool_size = %u\n"
+        "max_db_connections = %u\n"
+        "server_connect_timeout = 2\n"
+        "server_login_retry = 0.1\n"
+        "tcp_keepidle = 1\n"
+        "tcp_keepintvl = 1\n"
+        "tcp_keepcnt = 2\n",
+        conf->databases_file, job->node.postgresql.listen.host, (int)conf->port,
+        node_text(conf->hosts->first), job->pool_size, job->pool_size);
+    add_tls(job, ini);
+    text_add(ini, "%include " POOLING_LOCAL_INI "\n");
+}
+
+static enum status keep(struct pooling *job, const char *path, const char *text, struct err *err)
+{
+    bool has_changed = false;
+    const enum status status =
+        file_replace_if_changed(path, text, strlen(text), 0644, &has_changed, err);
+
+    job->has_changed = job->has_changed || has_changed;
+    return status;
+}
+
+int pooling_write_ini(void *argument)
+{
+    struct pooling *job = argument;
+    char bytes[FILE_SIZE];
+    struct text ini;
+    struct err err;
+
+    text_init(&ini, bytes, sizeof bytes);
+    print_ini(job, &ini);
+    if (text_overflowed(&ini)) {
+        return ctl_error("the paths in the settings are too long for " POOLING_INI);
+    }
+    if ((!file_exists(POOLING_LOCAL_INI) &&
+         keep(job, POOLING_LOCAL_INI, LOCAL_HEAD, &err) != STATUS_OK) ||
+        keep(job, POOLING_INI, bytes, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return CTL_OK;
+}
+
+/* --- Its unit --- */
+
+int pooling_start(void *argument)
+{
+    struct pooling *job = argument;
+    const bool runs = runs_with_our_file();
+    const bool was_disabled =
+        file_has(DROP_IN, WAS_DISABLED) || unit_has("UnitFileState", "disabled");
+    struct err err;
+
+    job->has_changed = job->has_changed || !runs;
+    if (file_make_dirs(DROP_IN_DIR, 0755, &err) != STATUS_OK ||
+        keep(job, DROP_IN, was_disabled ? DROP_IN_TEXT WAS_DISABLED : DROP_IN_TEXT, &err) !=
+            STATUS_OK ||
+        (was_disabled && systemctl("enable", UNIT, &err) != STATUS_OK) ||
+        systemctl("daemon-reload", NULL, &err) != STATUS_OK ||
+        systemctl(runs ? "reload" : "restart", UNIT, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (!runs_with_our_file()) {
+        return ctl_error("PgBouncer does not run with " POOLING_INI
+                         "; `systemctl cat pgbouncer` shows what else sets ExecStart");
+    }
+    return CTL_OK;
+}
+
+int pooling_stop(void *argument)
+{
+    struct pooling *job = argument;
+    struct err err;
+
+    if (!file_exists(DROP_IN) && !runs_with_our_file()) {
+        return CTL_OK;
+    }
+    job->has_changed = true;
+    if (file_has(DROP_IN, WAS_DISABLED) && unit_has("LoadState", "loaded") &&
+        (systemctl("disable", UNIT, &err) != STATUS_OK ||
+         systemctl("stop", UNIT, &err) != STATUS_OK)) {
+        return ctl_fail(&err);
+    }
+    if (file_remove(DROP_IN, &err) != STATUS_OK ||
+        systemctl("daemon-reload", NULL, &err) != STATUS_OK ||
+        (runs_with_our_file() && systemctl("restart", UNIT, &err) != STATUS_OK)) {
+        return ctl_fail(&err);
+    }
+    (void)rmdir(DROP_IN_DIR); /* It stays if it has files of the user. */
+    return CTL_OK;
+}
+
+/* The directory is that of PostgreSQL's user, so root removes nothing in it. */
+static int work_empty_directory(void *argument)
+{
+    struct err err;
+
+    (void)argument;
+    if (file_remove(POOLING_DIRECTORY "/" POOLER_USERS_FILE, &err) != STATUS_OK ||
+        file_remove(POOLING_DIRECTORY "/" POOLER_HBA_FILE, &err) != STATUS_OK ||
+        file_remove(POOLING_DATABASES, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)rmdir(POOLING_DIRECTORY); /* It stays if it has files of the user. */
+    return CTL_OK;
+}
+
+int pooling_remove_files(void *argument)
+{
+    const struct run emptying = {.work = work_empty_directory, .user = RUN_POSTGRES};
+    char local[sizeof LOCAL_HEAD];
+    struct err err;
+    const bool is_untouched =
+        file_read(POOLING_LOCAL_INI, local, sizeof local, NULL, &err) == STATUS_OK &&
+        text_equal(local, LOCAL_HEAD);
+
+    (void)argument;
+    if ((is_untouched && file_remove(POOLING_LOCAL_INI, &err) != STATUS_OK) ||
+        file_remove(POOLING_INI, &err) != STATUS_OK ||
+        (file_exists(POOLING_DIRECTORY) && run_process(&emptying, &err) != 0)) {
+        return ctl_fail(&err);
+    }
+    return CTL_OK;
+}

@@ -1,0 +1,33 @@
+/*
+ * daemon/admission_sys.h - the files of admission_uv.c. Only a worker thread calls this.
+ */
+#ifndef PGBATON_DAEMON_ADMISSION_SYS_H
+#define PGBATON_DAEMON_ADMISSION_SYS_H
+
+#include <limits.h>
+
+#include "base/ip_sys.h"
+#include "base/status.h"
+#include "conf/pooler.h"
+#include "findings/finding.h"
+
+/* A file stays as it is if what it needs is "" or NULL. */
+struct admission_files {
+    char data_dir[PATH_MAX];  /* Gets the addresses of this machine. */
+    char directory[PATH_MAX]; /* Gets PgBouncer's files. */
+    char password[POOLER_PASSWORD_SIZE];
+    char *hba; /* In hex, and decoded in place. See struct pooler_hba for the next three. */
+    char *interfaces;
+    char own_address[IP_TEXT_SIZE];
+    bool joins_lines;
+
+    /* The results. Without a password, `password` becomes that of the file. */
+    bool needs_reload;
+    struct findings rejects;
+    struct err interfaces_err; /* "": none. */
+    struct err err;
+};
+
+void admission_write(struct admission_files *files);
+
+#endif

@@ -1,0 +1,407 @@
+/*
+ * A round asks this node's server for the password, asks the primary for its rules, and then writes
+ * the files. A step that fails leaves its file as it is, and the round goes on.
+ */
+#include "daemon/admission_uv.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/time.h"
+#include "daemon/admission_sys.h"
+#include "daemon/daemon_impl_uv.h"
+#include "ha/report/view.h"
+#include "pgctl/sql/login.h"
+#include "pgctl/sql/pooler_role_pq.h"
+#include "pgctl/sql/sql_uv.h"
+
+#define ROUND_MS    1000
+#define ANSWER_MS   5000
+#define PATIENCE_MS 5000 /* A new primary or password makes some rounds fail. */
+
+/* A session, and what keeps it from its purpose. */
+struct link {
+    struct admission *admission;
+    struct sql *sql;
+    struct err trouble; /* Of this round; "": none. */
+    struct err lasting; /* For the finding; "": none. */
+    uint64_t well_ms;   /* The last round without trouble. */
+};
+
+struct admission {
+    struct daemon *daemon; /* NULL: it has closed. */
+    struct link here;
+    struct link primary;
+    uint64_t primary_id;
+    char password[POOLER_PASSWORD_SIZE];
+    struct findings rejects;
+    uint64_t due_ms;
+    bool is_in_round;
+    bool is_writing; /* The worker thread has `files`. */
+    uv_work_t work;
+    struct admission_files files;
+};
+
+/* --- Sessions --- */
+
+static void hang_up(struct link *link)
+{
+    if (link->sql != NULL) {
+        sql_close(link->sql);
+        link->sql = NULL;
+    }
+}
+
+static void on_connected(void *owner)
+{
+    (void)owner; /* The query waits in the queue. */
+}
+
+/* A query that was under way has had the error already. */
+static void on_failed(void *owner, enum sql_failure failure, const struct err *err)
+{
+    (void)failure;
+    (void)err;
+    hang_up(owner);
+}
+
+static const struct sql_events events = {.connected = on_connected, .failed = on_failed};
+
+static bool send_query(struct link *link, const char *query, sql_callback *answer)
+{
+    return sql_query(link->sql, query, ANSWER_MS, answer, link->admission, &link->trouble) ==
+           STATUS_OK;
+}
+
+static bool has_row(struct link *link, const struct sql_result *result, uint32_t column_count)
+{
+    if (result->failure != SQL_FAILURE_NONE) {
+        (void)ERR(&link->trouble, IO, "%s", result->text);
+    } else if (result->row_count != 1 || result->column_count != column_count) {
+        (void)ERR(&link->trouble, INVALID, "the answer of PostgreSQL has an unknown form");
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static const char *cell(const struct sql_result *result, uint32_t column)
+{
+    const char *text = sql_cell(result, 0, column);
+
+    return text == NULL ? "" : text;
+}
+
+static bool is_true(const struct sql_result *result, uint32_t column)
+{
+    return text_equal(cell(result, column), "t");
+}
+
+/* --- The files --- */
+
+static void sum_up(struct link *link, const struct err *of_files)
+{
+    const struct err *trouble = link->trouble.text[0] != '\0' ? &link->trouble : of_files;
+
+    if (trouble->text[0] == '\0') {
+        link->well_ms = clock_boot_ms();
+        link->lasting.text[0] = '\0';
+    } else if (time_since(clock_boot_ms(), link->well_ms) >= PATIENCE_MS) {
+        if (link->lasting.text[0] == '\0') {
+            log_warning("the logins of PgBouncer are not kept up to date: %s", trouble->text);
+        }
+        link->lasting = *trouble;
+    }
+    link->trouble.text[0] = '\0';
+}
+
+static void work_write(uv_work_t *work)
+{
+    admission_write(&container_of(work, struct admission, work)->files);
+}
+
+static void on_written(uv_work_t *work, int status)
+{
+    struct admission *admission = container_of(work, struct admission, work);
+    struct admission_files *files = &admission->files;
+
+    ASSERT(status == 0); /* It is never cancelled. */
+    if (files->hba != NULL) {
+        admission->rejects = files->rejects;
+    }
+    free(files->hba);
+    free(files->interfaces);
+    if (admission->daemon == NULL) {
+        free(admission);
+        return;
+    }
+    if (files->needs_reload) {
+        pgbouncer_reload(admission->daemon->pgbouncer);
+    }
+    memcpy(admission->password, files->password, sizeof admission->password);
+    sum_up(&admission->here, &files->interfaces_err);
+    sum_up(&admission->primary, &files->err);
+    memset(files, 0, sizeof *files);
+    admission->is_writing = false;
+    admission->is_in_round = false;
+}
+
+static void write_files(struct admission *admission)
+{
+    int rc;
+
+    memcpy(admission->files.password, admission->password, sizeof admission->password);
+    admission->is_writing = true;
+    rc = uv_queue_work(&admission->daemon->loop, &admission->work, work_write, on_written);
+    ASSERT(rc == 0); /* It refuses only a missing work function. */
+}
+
+/* --- The primary's rules --- */
+
+static void on_rules(void *owner, const struct sql_result *result)
+{
+    struct admission *admission = owner;
+    struct admission_files *files = &admission->files;
+    struct link *link = &admission->primary;
+
+    if (!has_row(link, result, POOLER_RULES_COLUMNS)) {
+        hang_up(link); /* Its role may have been dropped and made again. */
+    } else if (!is_true(result, POOLER_RULES_IS_LOADED)) {
+        (void)ERR(
+            &link->trouble, INVALID,
+            "that file has a mistake, or has changed since the last reload; see pg_hba_file_rules "
+            "on the primary, and run SELECT pg_reload_conf() there");
+    } else if (cell(result, POOLER_RULES_INTERFACES)[0] == '\0') {
+        (void)ERR(
+            &link->trouble, NOT_FOUND,
+            "the primary's daemon does not tell its networks; it needs release 0.6.0, and "
+            "pgbouncer_nodes in the configuration");
+    } else {
+        files->hba = strdup(cell(result, POOLER_RULES_FILE));
+        files->interfaces = strdup(cell(result, POOLER_RULES_INTERFACES));
+        ASSERT(files->hba != NULL && files->interfaces != NULL);
+        files->joins_lines = is_true(result, POOLER_RULES_JOINS_LINES);
+        text_copy_cut(
+            files->own_address, sizeof files->own_address, cell(result, POOLER_RULES_OWN_ADDRESS));
+    }
+    write_files(admission);
+}
+
+/* It verifies the primary as a replica does. */
+static bool dial_primary(struct admission *admission, const struct cluster_member *primary)
+{
+    const struct conf_user *replication = &admission->daemon->effective->postgresql.replication;
+    const struct session session = {.statement_timeout_ms = ANSWER_MS};
+    struct link *link = &admission->primary;
+    struct sql_setting settings[SQL_SETTINGS_MAX];
+    struct sql_settings target = {
+        .settings = settings, .connect_timeout_ms = ANSWER_MS, .session = &session};
+    size_t count = login_add(settings, 0, "host", primary->pg_host);
+    char port[12];
+
+    (void)snprintf(port, sizeof port, "%u", (unsigned)primary->pg_port);
+    count = login_add(settings, count, "port", port);
+    count = login_add(settings, count, "dbname", POOLER_DATABASE);
+    count = login_add(settings, count, "user", POOLER_ROLE);
+    count = login_add(settings, count, "password", admission->password);
+    count = login_add(settings, count, "application_name", "pgbaton");
+    if (sql_pq_has_require_auth()) {
+        count = login_add(settings, count, "require_auth", LOGIN_NOT_CLEAR);
+    }
+    target.setting_count = login_add_tls(replication, settings, count);
+    admission->primary_id = primary->id;
+    if (sql_open(&link->sql, &admission->daemon->loop, &target, &events, link, &link->trouble) !=
+        STATUS_OK) {
+        link->sql = NULL;
+    }
+    return link->sql != NULL;
+}
+
+static void ask_primary(struct admission *admission)
+{
+    struct link *link = &admission->primary;
+    struct ha_pooler wanted;
+
+    ha_pooler(engine_ha(admission->daemon->engine), &wanted);
+    if (wanted.primary == NULL || wanted.primary->id != admission->primary_id) {
+        hang_up(link);
+    }
+    if (wanted.primary == NULL || admission->files.directory[0] == '\0' ||
+        admission->password[0] == '\0' ||
+        (link->sql == NULL && !dial_primary(admission, wanted.primary)) ||
+        !send_query(link, pooler_role_rules, on_rules)) {
+        write_files(admission);
+    }
+}
+
+/* --- The role --- */
+
+static void on_role_changed(void *owner, const struct sql_result *result)
+{
+    struct admission *admission = owner;
+
+    if (result->failure == SQL_FAILURE_NONE) {
+        log_info("the role " POOLER_ROLE " is now as pgbouncer_nodes asks for");
+    } else {
+        (void)ERR(&admission->here.trouble, IO, "%s", result->text);
+    }
+    ask_primary(admission);
+}
+
+static const char *replicator(const struct admission *admission)
+{
+    const char *name = admission->daemon->effective->postgresql.replication.username;
+
+    return name == NULL ? "" : name;
+}
+
+static bool make_role(struct admission *admission)
+{
+    char secret[256];
+    char query[POOLER_ROLE_SQL_SIZE];
+    struct text text;
+
+    text_init(&text, secret, sizeof secret);
+    if (!sql_add_password(admission->here.sql, &text, POOLER_ROLE, admission->password, false)) {
+        (void)ERR(&admission->here.trouble, IO, "libpq cannot hash its password");
+        return false;
+    }
+    text_init(&text, query, sizeof query);
+    pooler_role_add_making(replicator(admission), admission->password, secret, &text);
+    ASSERT(!text_overflowed(&text)); /* The settings limit the name. */
+    return send_query(&admission->here, query, on_role_changed);
+}
+
+/* True if a change is under way. */
+static bool keep_role(struct admission *admission, const struct sql_result *look)
+{
+    const struct node *nodes = admission->daemon->effective->dynamic.pgbouncer_nodes;
+    const char *password = cell(look, POOLER_LOOK_PASSWORD);
+    struct ha_health health;
+
+    ha_health(engine_ha(admission->daemon->engine), clock_boot_ms(), &health);
+    if (nodes != NULL && nodes->count == 0) {
+        return health.primary && is_true(look, POOLER_LOOK_EXISTS) &&
+               send_query(&admission->here, pooler_role_drop, on_role_changed);
+    }
+    if (password[0] == '\0') {
+        (void)ERR(
+            &admission->here.trouble, NOT_FOUND,
+            "its password follows from that of the role \"%s\", which has none; give it one",
+            replicator(admission));
+        return false;
+    }
+    if (!text_equal(password, admission->password)) {
+        text_copy_cut(admission->password, sizeof admission->password, password);
+        hang_up(&admission->primary);
+    }
+    return nodes != NULL && health.primary && !is_true(look, POOLER_LOOK_IS_INTACT) &&
+           make_role(admission);
+}
+
+static void on_look(void *owner, const struct sql_result *result)
+{
+    struct admission *admission = owner;
+
+    if (has_row(&admission->here, result, POOLER_LOOK_COLUMNS)) {
+        text_copy_cut(
+            admission->files.data_dir, sizeof admission->files.data_dir,
+            admission->daemon->effective->postgresql.data_dir);
+        if (keep_role(admission, result)) {
+            return;
+        }
+    }
+    ask_primary(admission);
+}
+
+/* True if the question is under way. */
+static bool ask_here(struct admission *admission)
+{
+    const struct daemon *daemon = admission->daemon;
+    struct link *link = &admission->here;
+    char query[POOLER_ROLE_SQL_SIZE];
+    struct ha_health health;
+    struct text text;
+
+    ha_health(engine_ha(daemon->engine), clock_boot_ms(), &health);
+    if (!health.running) {
+        hang_up(link);
+        return false;
+    }
+    if (link->sql == NULL &&
+        local_connect(daemon->local, POOLER_DATABASE, &events, link, &link->sql, &link->trouble) !=
+            STATUS_OK) {
+        return false;
+    }
+    text_init(&text, query, sizeof query);
+    pooler_role_add_look(replicator(admission), &text);
+    return send_query(link, query, on_look);
+}
+
+/* --- For the daemon --- */
+
+void admission_keep(struct daemon *daemon)
+{
+    const char *directory = daemon->conf.conf.pgbouncer.directory;
+    const bool has_files = directory != NULL && daemon->pgbouncer != NULL;
+    struct admission *admission = daemon->admission;
+
+    if (daemon->closing || daemon->local == NULL ||
+        (!has_files && daemon->effective->dynamic.pgbouncer_nodes == NULL)) {
+        admission_close(daemon);
+        return;
+    }
+    if (admission == NULL) {
+        admission = daemon->admission = calloc(1, sizeof *admission);
+        ASSERT(admission != NULL);
+        admission->daemon = daemon;
+        admission->here = (struct link){.admission = admission, .well_ms = clock_boot_ms()};
+        admission->primary = admission->here;
+    }
+    if (admission->is_in_round || clock_boot_ms() < admission->due_ms) {
+        return;
+    }
+    admission->is_in_round = true;
+    admission->due_ms = clock_boot_ms() + ROUND_MS;
+    if (has_files) {
+        text_copy_cut(admission->files.directory, sizeof admission->files.directory, directory);
+    }
+    if (!ask_here(admission)) {
+        ask_primary(admission);
+    }
+}
+
+void admission_collect(const struct daemon *daemon, struct findings *found)
+{
+    const struct admission *admission = daemon->admission;
+
+    if (admission == NULL) {
+        return;
+    }
+    if (admission->here.lasting.text[0] != '\0') {
+        findings_add(found, FINDING_POOLER_ROLE_NOT_KEPT, admission->here.lasting.text);
+    }
+    if (admission->primary.lasting.text[0] != '\0') {
+        findings_add(found, FINDING_POOLER_RULES_STALE, admission->primary.lasting.text);
+    }
+    findings_merge(found, &admission->rejects);
+}
+
+void admission_close(struct daemon *daemon)
+{
+    struct admission *admission = daemon->admission;
+
+    if (admission == NULL) {
+        return;
+    }
+    hang_up(&admission->here);
+    hang_up(&admission->primary);
+    daemon->admission = NULL;
+    admission->daemon = NULL;
+    if (!admission->is_writing) {
+        free(admission);
+    }
+}
