@@ -1,4 +1,4 @@
-"""PgBouncer's clients at the floating address: nothing that they have queued runs after it has moved."""
+"""PgBouncer's clients at the floating address: what they have queued must not run later."""
 
 import concurrent.futures
 import re

@@ -1,6 +1,6 @@
 """`pgbouncer enable` and `disable`, with the PgBouncer of Debian 13, which systemd starts.
 
-`make e2e-pooling` runs this. The tests share one cluster of the quick start, and build on each other.
+`make e2e-pooling` runs this. The tests share one cluster, and build on each other.
 """
 
 import contextlib
@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import shutil
+import subprocess
 import threading
 from concurrent import futures
 
@@ -20,21 +21,23 @@ import debian_root
 import net
 from appliance import SECONDS, VIP, command
 from in_production import Site
-from install import NAMES, SETTINGS
+from install import NAMES, ROOT, SETTINGS
 from operation_driver import steps_of
+from playbook import Playbook, changed
 from whole_machine import Machine
 
 ENABLING = steps_of("cli/pgbouncer/cmd_pgbouncer.c", "enabling")
 DISABLING = steps_of("cli/pgbouncer/cmd_pgbouncer.c", "disabling")
 DIRECTORY = "/var/lib/postgresql/pgbouncer"
+LOCAL_INI = "/etc/pgbouncer/pgbaton-local.ini"
 NETWORK = f"{net.SUBNET}0/24"
 ROLES = ("ann", "bob", "all")
 
 
 class Pooled(Site):
     def __init__(self, folder):
-        self.package = pathlib.Path(
-            os.environ.get("PACKAGE") or debian_root.build_package("13", folder / "build")).resolve()
+        package = os.environ.get("PACKAGE") or debian_root.build_package("13", folder / "build")
+        self.package = pathlib.Path(package).resolve()
         super().__init__(folder, True)
 
     def add(self, name):
@@ -92,7 +95,8 @@ class Pooled(Site):
         """All that `enable` changes."""
         files = machine.run("find", SETTINGS, "/etc/pgbouncer", "/etc/systemd/system", DIRECTORY,
                             "-type", "f", "-exec", "md5sum", "{}", "+", ok=None)
-        return (sorted(files.splitlines()), self.config(), machine.service("ActiveState", "pgbouncer"),
+        return (sorted(files.splitlines()), self.config(),
+                machine.service("ActiveState", "pgbouncer"),
                 self.sql("SELECT to_regrole('pgbaton_pooler'), to_regnamespace('pgbaton_pooler')"))
 
 
@@ -119,12 +123,13 @@ def make_site(tmp_path_factory):
         yield site
     finally:
         for machine in site.machines.values():
-            print(machine.run("journalctl", "-u", "pgbaton", "-u", "pgbouncer", "-n", "60", ok=None))
+            print(machine.run("journalctl", "-u", "pgbaton", "-u", "pgbouncer", "-n60", ok=None))
         site.close()
 
 
 def begin(site):
-    site.invite("n1", command("pgbatonctl setup").split(), NAMES[1:], command("pgbatonctl join").split())
+    site.invite("n1", command("pgbatonctl setup").split(), NAMES[1:],
+                command("pgbatonctl join").split())
     site.whole()
     site.any().run("pgbatonctl", "edit-config", "--force", "-s", "ttl=8")
     site.wait(lambda: site.sql("SELECT 1"), "primary")
@@ -139,9 +144,10 @@ def test_a_check_and_bad_input_change_nothing(site):
     assert "have passed" in pgbouncer(node, "enable", "--check")
     assert "Nothing was changed" in pgbouncer(node, "disable")
     assert "Usage" in pgbouncer(node, "enable", "now", ok=2)
-    assert "sudo" in node.run("runuser", "-u", "postgres", "pgbatonctl", "pgbouncer", "enable", ok=1)
+    assert "sudo" in node.run("runuser", "-u", "postgres", "pgbatonctl", "pgbouncer", "enable",
+                              ok=1)
     for path, text, words in (
-            ("/etc/pgbouncer/pgbouncer.ini", "[databases]\nmine = port=5432\n", "databases of yours"),
+            ("/etc/pgbouncer/pgbouncer.ini", "[databases]\nmine = port=5432\n", "of yours"),
             ("/usr/sbin/pgbouncer", "#!/bin/sh\necho PgBouncer 1.18.0\n", "needs 1.24")):
         node.run("sh", "-ec", "mv $0 /srv/kept; cat >$0; chmod 755 $0", path, typed=text)
         said = pgbouncer(node, "enable", ok=1)
@@ -151,7 +157,8 @@ def test_a_check_and_bad_input_change_nothing(site):
 
 
 def kill(node, word, step):
-    said = node.run("sh", "-c", f"PGBATONCTL_KILL_AT=after:{step} pgbatonctl pgbouncer {word}; echo $?")
+    said = node.run("sh", "-c",
+                    f"PGBATONCTL_KILL_AT=after:{step} pgbatonctl pgbouncer {word}; echo $?")
     assert said.endswith("137\n"), said
 
 
@@ -205,14 +212,15 @@ def as_pooler(site, password, query, database="postgres"):
 
 def test_the_role_does_nothing_else_and_its_password_follows_that_of_replication(site):
     old = site["n1"].run("cat", f"{DIRECTORY}/userlist.txt").split('"')[3]
-    found = "SELECT username FROM unnest('{postgres,replicator,ann}'::text[]) n, pgbaton_pooler.lookup(n)"
+    found = ("SELECT username FROM unnest('{postgres,replicator,ann}'::text[]) n,"
+             " pgbaton_pooler.lookup(n)")
     assert as_pooler(site, old, found) == "ann\n"
     assert "denied" in as_pooler(site, old, "TABLE pg_authid")
     assert "pg_hba.conf" in as_pooler(site, old, "SELECT", "shop")
     assert not site.admits("n1", "pgbaton_pooler", password=old, dbname="postgres")
     logins = yaml.safe_load(site["n1"].run("cat", SETTINGS))["postgresql"]["authentication"]
     site.sql(f"ALTER ROLE replicator PASSWORD '{logins['replication']['password']}'")  # A new salt.
-    site.wait(lambda: "authentication failed" in as_pooler(site, old, found), "end of the old password")
+    site.wait(lambda: "authentication failed" in as_pooler(site, old, found), "new password")
     assert site.sql("DROP SCHEMA pgbaton_pooler CASCADE") is not None
     for name in NAMES:
         console(site[name], "RECONNECT")
@@ -251,7 +259,8 @@ def rules(site, lines):
 
     def follow(is_marked):
         for name in NAMES:
-            site.wait(lambda: site.admits(name, mark, sslmode="disable") == is_marked, f"rules on {name}")
+            site.wait(lambda: site.admits(name, mark, sslmode="disable") == is_marked,
+                      f"rules on {name}")
 
     try:
         follow(True)
@@ -283,7 +292,8 @@ def test_port_6432_admits_nobody_whom_5432_refuses(site, lines, is_exact):
 def test_samenet_means_the_networks_of_the_primary(site):
     replica, primary = site.replica(), site.primary()
     for number, host in enumerate((replica.name, "client"), 1):
-        net.run("ip", "-n", site.net.prefix + host, "address", "add", f"10.78.0.{number}/24", "dev", "eth0")
+        net.run("ip", "-n", site.net.prefix + host, "address", "add", f"10.78.0.{number}/24",
+                "dev", "eth0")
     with rules(site, ["host all all samenet scram-sha-256"]):
         assert site.admits(replica.name) and not site.admits("10.78.0.1")
         primary.run("ip", "address", "add", "10.78.0.3/24", "dev", "eth0")
@@ -307,12 +317,14 @@ def test_it_takes_many_clients_and_comes_back_after_a_kill(site):
         session.cursor().execute("SELECT")
     node.run("kill", "-KILL", node.service("MainPID", "pgbouncer"))
     site.all_serve()
-    console(node, "SET default_pool_size = 5000")
-    console(node, "SET max_db_connections = 0")
-    console(node, "SET server_tls_sslmode = 'disable'")
-    console(node, "RECONNECT")
-    said = check(node)
-    assert "pooler_pools_too_large" in said and "pooler_login_fails" in said
+    node.run("tee", LOCAL_INI, typed="default_pool_size = 5000\nmax_db_connections = 0\n"
+                                     "server_tls_sslmode = disable\n")
+    with contextlib.closing(site.connect(node.name)):
+        console(node, "RELOAD")
+        console(node, "RECONNECT")
+        said = check(node)
+    node.run("rm", LOCAL_INI)
+    assert "pooler_pools_too_large" in said and "pooler_login_fails" in said, said
     pgbouncer(node, "enable")
     site.all_serve()
 
@@ -324,7 +336,7 @@ def test_a_switchover_ends_only_the_clients_of_the_floating_address(site):
     brake.execute("BEGIN")
     with futures.ThreadPoolExecutor() as pool:
         change = pool.submit(old.run, "pgbatonctl", "switchover", "--force")
-        site.wait(lambda: "PAUSE command" in old.run("journalctl", "-u", "pgbouncer", since), "pause")
+        site.wait(lambda: "PAUSE command" in old.run("journalctl", since), "pause")
         queued = pool.submit(stranded.execute, f"INSERT INTO orders VALUES ('{'x' * 6000}')")
         bystander.execute("SELECT")  # It waits until the brake has used up pause_timeout.
         change.result()
@@ -354,7 +366,7 @@ def test_after_a_crash_clients_wait_for_the_next_primary(site):
         finally:
             done.set()
     errors = [str(client.exception()) for client in clients if client.exception()]
-    print(f"{len(errors)} of 32 sessions, of which about 3 were in a transaction, got an error: {errors}")
+    print(f"{len(errors)} of 32 sessions failed, and about 3 were in a transaction: {errors}")
     assert len(errors) < 24  # Without the hold nearly all do.
 
 
@@ -373,8 +385,9 @@ def test_a_restore_and_its_undo_need_no_step(site):
 def test_a_standby_cluster_gets_the_role_from_its_source(site):
     node, words = site.add("n4"), f"b1={site.net.addresses['n4']}"
     site.invite("n1", ["pgbatonctl", "invite-cluster", "b", words], ["n4"],
-                ["pgbatonctl", "setup", "--cluster", "b", words, "--standby-of", site.net.addresses["n1"]])
-    site.wait(lambda: site.members("n4").get("b1", {}).get("Role") == "Standby Leader", "standby cluster")
+                ["pgbatonctl", "setup", "--cluster", "b", words,
+                 "--standby-of", site.net.addresses["n1"]])
+    site.wait(lambda: site.members("n4").get("b1", {}).get("Role") == "Standby Leader", "leader")
     pgbouncer(node, "enable")
     site.connect("n4").cursor().execute("TABLE orders")
     pgbouncer(node, "disable")
@@ -388,3 +401,31 @@ def test_a_new_member_needs_only_the_command(site):
     site.wait(lambda: site.members("n4").get("n4", {}).get("State") == "streaming", "new member")
     pgbouncer(node, "enable")
     assert site.serves("n4")
+    site.machines.pop("n4").stop()
+    site["n1"].run("pgbatonctl", "member", "remove", "n4", "--force")
+
+
+class Role(Playbook):
+    def add(self, name):
+        """The machines are offline, and their cache of apt has no Python."""
+        machine = self.cluster[name]
+        self.hosts[name] = {"ansible_host": machine.init,
+                            "pgbaton_address": self.cluster.net.addresses[name]}
+        machine.run("cp", "-a", "--update=none", "/srv/backup/python/usr", "/")
+        machine.run("sh", "-ec", ": >/etc/apt/sources.list")
+
+
+def test_the_ansible_role_turns_it_on_and_keeps_it(site):
+    subprocess.run([ROOT / "tests/portable/unpack.sh", site.folder / "backup/python", "trixie",
+                    site["n1"].run("dpkg", "--print-architecture").strip(), "python3-apt"],
+                   check=True)
+    pgbouncer(site["n1"], "disable")
+    had = yaml.safe_load(site["n1"].run("cat", SETTINGS))
+    role = Role(site, site.folder)
+    role.variables.update(
+        pgbaton_package=str(site.package), pgbaton_postgresql=17, pgbaton_tls_only=True,
+        pgbaton_pgbouncer=True, pgbaton_pg_hba=site.config()["postgresql"]["pg_hba"],
+        pgbaton_settings={key: had[key] for key in ("vip", "tls", "watchdog") if key in had})
+    role.run()
+    site.all_serve()
+    assert not changed(role.run())
