@@ -169,17 +169,18 @@ static int write_settings(void *argument)
 /* Only a daemon that has the new settings writes the rules, and `disable` removes them later. */
 static int restart_daemon(void *argument)
 {
-    const struct pooling *job = argument;
+    struct pooling *job = argument;
     const char *const arguments[] = {
         "/proc/self/exe", "-c", job->node.path, "restart-daemon", NULL};
     const bool is_done = job->enables ? file_exists(HBA_PATH) : !file_exists(POOLING_DIRECTORY);
     char output[1024];
+    struct err err;
 
     if (!is_done && this_node_runs(job->node.file.conf.raft.data_dir) &&
         run_program(arguments, output, sizeof output) != 0) {
         return ctl_error("the daemon does not take its new settings: %s", output);
     }
-    return CTL_OK;
+    return pooling_read_config(job, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
 
 /* --- The logins --- */

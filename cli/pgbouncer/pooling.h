@@ -42,6 +42,9 @@ struct pooling {
 int pooling_look_at_cluster(void *argument);
 int pooling_look_at_server(void *argument);
 
+/* It waits, because a daemon that has just started does not know the configuration yet. */
+MUST_CHECK enum status pooling_read_config(struct pooling *job, struct err *err);
+
 /* Asks this node's server whether the role of auth_query exists. */
 MUST_CHECK enum status pooling_find_role(const struct pooling *job, bool *exists, struct err *err);
 

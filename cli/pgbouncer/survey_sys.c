@@ -9,6 +9,7 @@
 #include "base/file_sys.h"
 #include "base/ip_sys.h"
 #include "base/number.h"
+#include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/run_sys.h"
 #include "cli/kit/server_sys.h"
@@ -136,6 +137,19 @@ enum status pooling_find_role(const struct pooling *job, bool *exists, struct er
     return status;
 }
 
+enum status pooling_read_config(struct pooling *job, struct err *err)
+{
+    struct await await = await_begin(job->ctl, POOLING_WAIT_MS, POOLING_POLL_MS);
+
+    while (ctl_get(job->ctl, "/config", &job->config, NULL, err) != STATUS_OK) {
+        await_tell(&await, "Waiting for the cluster: %s", err->text);
+        if (!await_more(&await)) {
+            return err->status;
+        }
+    }
+    return STATUS_OK;
+}
+
 int pooling_look_at_cluster(void *argument)
 {
     struct pooling *job = argument;
@@ -143,7 +157,7 @@ int pooling_look_at_cluster(void *argument)
     struct err err;
 
     if (ctl_cluster(job->ctl, NULL, &job->cluster, &err) != STATUS_OK ||
-        ctl_get(job->ctl, "/config", &job->config, NULL, &err) != STATUS_OK ||
+        pooling_read_config(job, &err) != STATUS_OK ||
         cluster_check_free(job->config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
