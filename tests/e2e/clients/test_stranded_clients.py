@@ -26,7 +26,9 @@ def lab_with_pgbouncers():
 
 
 def through(address):
-    return f"host={address} port={pooler.PORT} user={USER} password={PASSWORD} dbname=postgres"
+    """The keepalives end a session that was too young for the next holder to know it."""
+    return (f"host={address} port={pooler.PORT} user={USER} password={PASSWORD} dbname=postgres "
+            "keepalives_idle=2 keepalives_interval=2")
 
 
 def console(lab, name, command):
