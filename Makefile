@@ -82,7 +82,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 # --- that `make deps` works on a machine that has neither. ---
 
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
-	e2e-install e2e-patroni e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
+	e2e-install e2e-patroni e2e-pooling e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
 	mutants picture portable quick rpm soak switchovers vm e2e-containers check-all check-rest deps-check life site \
 	e2e-pgbackrest life-debian
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
@@ -259,6 +259,12 @@ e2e-pgbackrest: deps
 	@$(MAKE) --no-print-directory all $(YEARS_SIM)
 	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" PGBATON_BUILD=$(abspath $(OUT)) \
 		$(PYTHON) -m pytest -q -ra -n $(CORES) --dist loadfile tests/e2e/backup
+
+# `pgbouncer enable` on three machines with Debian 13 and systemd. PACKAGE=file.deb saves the build there.
+e2e-pooling: deps
+	@$(call install_packages,machines)
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) PACKAGE=$(PACKAGE) $(PYTHON) -m pytest -q tests/e2e/packages/pooling.py
 
 # The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
 e2e-install: deps deb rpm

@@ -13,6 +13,7 @@ ctl_command cmd_join;
 ctl_command cmd_adopt;
 ctl_command cmd_tune;
 ctl_command cmd_tls;
+ctl_command cmd_pgbouncer;
 ctl_command cmd_check;
 ctl_command cmd_list;
 ctl_command cmd_topology;

@@ -44,6 +44,13 @@ static const struct help {
      {"tune"},
      "The values win over those of postgresql.base.conf. The watchdog resets the machine of a "
      "primary whose daemon and guard both hang."},
+    {"pgbouncer",
+     "`enable` sets up PgBouncer 1.24 or later on this node, for transaction pooling at port 6432. "
+     "It follows the primary, its passwords and its pg_hba. Run it as root on each node. `disable` "
+     "takes that back. Both can be repeated.",
+     {"pgbouncer enable --check", "pgbouncer enable", "pgbouncer disable"},
+     "`disable` ends the sessions of this PgBouncer. On the last node it drops the role "
+     "pgbaton_pooler, which the PgBouncers of a standby cluster need too."},
     {"tls",
      "`authority` prints the certificate of the cluster's own authority, for clients with "
      "sslmode=verify-full. `enable` gives such an authority to a cluster while it serves: run it "

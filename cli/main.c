@@ -75,6 +75,7 @@ static const struct command_row {
     {SET_UP, "member", cmd_member, "show, add, replace or remove nodes"},
     {SET_UP, "tls", cmd_tls, "turn on TLS, or print the certificate authority"},
     {SET_UP, "tune", cmd_tune, "fit PostgreSQL to the machines; use the watchdog"},
+    {SET_UP, "pgbouncer", cmd_pgbouncer, "turn connection pooling on or off on this node"},
     {SET_UP, "upgrade", cmd_upgrade, "upgrade PostgreSQL to a new major version"},
     {SET_UP, "restart-daemon", cmd_restart_daemon,
      "replace the daemon here, while PostgreSQL runs on"},

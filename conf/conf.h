@@ -210,6 +210,8 @@ struct conf_pgbouncer {
     const char *databases_file;   /* NULL: somebody else tells PgBouncer where the primary is. */
     const struct node *databases; /* Map of texts; NULL: all databases. */
     bool kill_on_failover;
+    int64_t hold_after_crash_ms;
+    const char *directory; /* NULL: the user says who may log in. */
 };
 
 struct conf_guard {
@@ -417,6 +419,7 @@ struct conf_dynamic {
     const struct node *permanent_slots;
     const struct node *permanent_replication_slots;
     const struct node *ignore_slots;
+    const struct node *pgbouncer_nodes; /* List of texts; NULL: nobody looks after their role. */
     const struct node *accept_findings;
 };
 

@@ -341,6 +341,14 @@
       "If connections to a lost primary fill a pool, and PgBouncer cannot end them one by one "    \
       "(before 1.24), the daemon ends all clients of that database, also the idle ones. Each "     \
       "start of the daemon then resumes all paused databases. It needs databases_file.")           \
+    X("pgbouncer.hold_after_crash", "PGBOUNCER_HOLD_AFTER_CRASH", SECONDS,                         \
+      pgbouncer.hold_after_crash_ms, "0..60", "0", NULL, RELOAD,                                   \
+      "If the primary is lost, clients of this PgBouncer wait for the next one for up to this "    \
+      "long. 0: they get errors meanwhile.")                                                       \
+    X("pgbouncer.directory", "PGBOUNCER_DIRECTORY", TEXT, pgbouncer.directory, "", NULL,           \
+      "/var/lib/postgresql/pgbouncer", RESTART,                                                    \
+      "Here the daemon keeps PgBouncer's auth_file, and the primary's pg_hba as its "              \
+      "auth_hba_file. `pgbouncer enable` sets this.")                                              \
     X("watchdog.mode", "", CHOICE, watchdog.mode, "off|automatic|required", "automatic", NULL,     \
       RELOAD,                                                                                      \
       "With automatic and required a kernel watchdog is armed while this node is primary.")        \
@@ -578,6 +586,9 @@
     X("accept_findings", "", WORDS, accept_findings, "", NULL, "[fsync_off@n3]", RELOAD,           \
       "These findings are meant, so they count as notes. Each entry is a code, and may go on "     \
       "with @MEMBER, with :SUBJECT, or with both.")                                                \
+    X("pgbouncer_nodes", "", WORDS, pgbouncer_nodes, "", NULL, "[n1, n2]", RELOAD,                 \
+      "The nodes on which `pgbouncer enable` has run. While there is one, the primary keeps the "  \
+      "role by which PgBouncer looks up passwords. An empty list drops that role.")                \
     X("port_probe_interval", "", SECONDS, port_probe_interval_ms, "0..3600", "30", NULL, RELOAD,   \
       "A node opens one connection to each other member in this time, to find a firewall before "  \
       "the port of PostgreSQL or HTTP. Less than 2 s counts as 2 s, and 0 turns it off.")          \

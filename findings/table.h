@@ -732,6 +732,15 @@ TOPIC(POOLER, "PgBouncer")
 ROW(POOLER_DOWN, POOLER, WARNING, RISK,
     "its PgBouncer does not listen at {*host}, so clients that connect through it are refused",
     "start it, or correct the section pgbouncer of the settings")
+ROW(POOLER_ROLE_NOT_KEPT, POOLER, WARNING, RISK,
+    "the role by which PgBouncer looks up passwords is not kept up to date: {why}", "")
+ROW(POOLER_RULES_STALE, POOLER, WARNING, 0,
+    "its PgBouncer does not follow the primary's pg_hba, and keeps the last rules: {why}", "")
+ROW(POOLER_RULE_REJECTS, POOLER, NOTE, 0,
+    "its PgBouncer rejects all clients that line {*line} of the primary's pg_hba.conf may match, "
+    "because it cannot follow {what}",
+    "for clients that need PgBouncer, put a line with plain names, a network in numbers and "
+    "scram-sha-256 above it")
 
 TOPIC(PEERS, "What the other nodes see, and how the nodes differ")
 ROW(PORT_CLOSED, PEERS, WARNING, OUTAGE,

@@ -314,6 +314,21 @@ ROW(POOLER_RETRIES_LONG, CHECK_HERE, WARNING, 0,
     "at {*host}: queries that were sent to a lost primary keep its pool full for minutes",
     "{first}put net.ipv4.tcp_retries2 = 5 into /etc/sysctl.d/60-" PRODUCT_NAME ".conf, and run "
     "`sysctl --system`")
+ROW(POOLER_LOGIN_FAILS, CHECK_HERE, WRONG, 0,
+    "at {*host}: a login through it does not reach the primary: {why}",
+    "see `journalctl -u pgbouncer`; " CTL("pgbouncer enable") " writes its settings anew")
+ROW(POOLER_LACKS_TLS, CHECK_HERE, WRONG, 0,
+    "at {*host}: it has server_tls_sslmode = disable, but pg_hba lets clients in only with TLS",
+    "put the lines for TLS of docs/certificates.md into pgbouncer.ini, and reload it")
+ROW(POOLER_MIXES_STATEMENTS, CHECK_HERE, NOTE, 0,
+    "at {*host}: it does not track prepared statements, so with the defaults of JDBC, psycopg 3 "
+    "and other drivers a client can run another client's statement",
+    "use PgBouncer 1.21 or later with max_prepared_statements, or turn prepared statements off in "
+    "each driver")
+ROW(POOLER_POOLS_TOO_LARGE, CHECK_HERE, NOTE, 0,
+    "at {*host}: pools like these on all nodes can take {count} connections, and max_connections "
+    "is {most}",
+    "lower max_db_connections in PgBouncer, or raise max_connections")
 ROW(POOLER_NOT_FREED, CHECK_HERE, NOTE, 0,
     "at {*host}: if the primary's machine is lost, its pool stays full until the kernel gives that "
     "node up", "{advice}")

@@ -10,6 +10,7 @@
 #include "cli/check/check_cluster.h"
 #include "cli/check/check_machine.h"
 #include "cli/check/here_apt_sys.h"
+#include "cli/check/here_pools_sys.h"
 #include "cli/check/here_postgres_sys.h"
 #include "cli/check/here_sys.h"
 #include "cli/cmd.h"
@@ -491,6 +492,7 @@ static void look_at_all(struct look *look, const char *name)
                                       ? NULL
                                       : find_trusted_view(look->ctl, &file.conf);
 
+        here_look_at_pools(&file.conf, look->config, look->member_count, &look->check);
         look_at_own_name(look, &file.conf);
         look_at_restore(look, &file.conf);
         look_at_repository(look, &file.conf);

@@ -261,6 +261,13 @@ static int write_proxies(void *argument)
             ctl, PROXIES_PGBOUNCER_FILE,
             plan->has_pgbouncers ? "/etc/pgbouncer on each node" : clients, &ctl->text, &err);
     }
+    if (status == STATUS_OK && plan->has_pgbouncers) {
+        (void)printf("With PgBouncer 1.24 or later, run `sudo " CTL_NAME
+                     " pgbouncer enable` on each node instead.\n"
+                     "Before 1.21, turn prepared statements off in each driver, or a client can "
+                     "run another\n"
+                     "client's statement. JDBC and psycopg 3 use them by default.\n");
+    }
     if (status == STATUS_OK && job->choice.proxy_vip != NULL) {
         place_interface_of(plan->nodes[plan->self].address, interface, sizeof interface);
         proxies_add_keepalived(job->choice.proxy_vip, interface, &ctl->text);

@@ -53,6 +53,7 @@ struct target {
     struct sql_setting settings[SQL_SETTINGS_MAX];
     size_t count;
     char port[8];
+    void *owner; /* As in struct connect_limits. */
 };
 
 static void add(struct target *target, const char *key, const char *value)
@@ -65,6 +66,7 @@ static void set_target(
     const char *database, struct target *target)
 {
     target->count = 0;
+    target->owner = NULL;
     (void)snprintf(target->port, sizeof target->port, "%u", (unsigned)port);
     add(target, "host", host);
     add(target, "port", target->port);
@@ -83,15 +85,16 @@ static enum status open_target(
     struct local *local, struct sql_settings *settings, const struct target *target,
     const struct sql_events *events, struct sql **sql, struct err *err)
 {
+    void *owner = target->owner != NULL ? target->owner : local;
     enum status status;
 
     settings->settings = target->settings;
     settings->setting_count = target->count;
-    status = sql_open(sql, local->loop, settings, events, local, err);
-    if (status == STATUS_OK) {
-        local_hold(local);
-    } else {
+    status = sql_open(sql, local->loop, settings, events, owner, err);
+    if (status != STATUS_OK) {
         *sql = NULL;
+    } else if (owner == local) {
+        local_hold(local);
     }
     return status;
 }
@@ -163,7 +166,23 @@ enum status connect_here(
         add_tls(user, &target);
         settings.listener = (pid_t)local->status.server_pid;
     }
+    target.owner = limits.owner;
     return open_target(local, &settings, &target, events, sql, err);
+}
+
+enum status local_connect(
+    struct local *local, const char *database, const struct sql_events *events, void *owner,
+    struct sql **sql, struct err *err)
+{
+    const struct connect_limits limits = {
+        .connect_ms = LOCAL_QUERY_MS,
+        .statement_ms = LOCAL_QUERY_MS,
+        .is_like_client = true,
+        .database = database,
+        .owner = owner,
+    };
+
+    return connect_here(local, limits, events, sql, err);
 }
 
 void connect_note_success(struct local *local)

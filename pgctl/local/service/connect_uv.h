@@ -19,6 +19,7 @@ struct connect_limits {
     bool is_like_client;   /* It works in a database, and connect_is_own() is false for it. */
     const char *database;  /* NULL: any will do. */
     enum connect_way way;
+    void *owner; /* Not NULL: it gets the events in the place of `local`; see local_connect(). */
 };
 
 /*

@@ -34,6 +34,7 @@ ELSEWHERE = {
     r"sudo pgbatonctl tls (?!authority)": "test_tls.py",
     r"sudo pgbatonctl (secrets|settings \w+ (vip|tls))": "test_chores_year.py",
     r"sudo pgbatonctl adopt": "from_patroni.py",
+    r"sudo pgbatonctl pgbouncer": "pooling.py",
     r"pgbatonctl failover": "pgbackrest.py",
     r"sudo pgbatonctl backup (enable|now)": "recipes.py",
     r"sudo pgbatonctl backup test": "test_rehearsal.py",
