@@ -373,36 +373,36 @@
 
 /* The options of one database user; `who` is superuser, replication or rewind, `member` its
  * field. */
-#define KEYS_USER(X, who, member, ENV, role)                                                      \
-    X("authentication." #who ".username", ENV "_USERNAME", TEXT, member.username, "", NULL, role, \
-      RELOAD, "The name of the role " #who ".")                                                   \
-    X("authentication." #who ".password", ENV "_PASSWORD", SECRET, member.password, "", NULL,     \
-      "secret", RELOAD, "The password of the role " #who ".")                                     \
-    X("authentication." #who ".next_password", ENV "_NEXT_PASSWORD", SECRET,                      \
-      member.next_password, "", NULL, "secret", RELOAD,                                           \
-      "The daemon tries this one if the password is refused, while that is being changed.")       \
-    X("authentication." #who ".sslmode", ENV "_SSLMODE", TEXT, member.sslmode,                    \
-      "disable|allow|prefer|require|verify-ca|verify-full", NULL, "prefer", RELOAD,               \
-      "The option sslmode of libpq.")                                                             \
-    X("authentication." #who ".sslkey", ENV "_SSLKEY", TEXT, member.sslkey, "", NULL,             \
-      "/etc/pgbaton/pg.key", RELOAD, "The option sslkey of libpq.")                               \
-    X("authentication." #who ".sslpassword", ENV "_SSLPASSWORD", SECRET, member.sslpassword, "",  \
-      NULL, "secret", RELOAD, "The option sslpassword of libpq.")                                 \
-    X("authentication." #who ".sslcert", ENV "_SSLCERT", TEXT, member.sslcert, "", NULL,          \
-      "/etc/pgbaton/pg.crt", RELOAD, "The option sslcert of libpq.")                              \
-    X("authentication." #who ".sslrootcert", ENV "_SSLROOTCERT", TEXT, member.sslrootcert, "",    \
-      NULL, "/etc/pgbaton/ca.crt", RELOAD, "The option sslrootcert of libpq.")                    \
-    X("authentication." #who ".sslcrl", ENV "_SSLCRL", TEXT, member.sslcrl, "", NULL,             \
-      "/etc/pgbaton/ca.crl", RELOAD, "The option sslcrl of libpq.")                               \
-    X("authentication." #who ".sslcrldir", ENV "_SSLCRLDIR", TEXT, member.sslcrldir, "", NULL,    \
-      "/etc/pgbaton/crl", RELOAD, "The option sslcrldir of libpq.")                               \
-    X("authentication." #who ".sslnegotiation", ENV "_SSLNEGOTIATION", TEXT,                      \
-      member.sslnegotiation, "postgres|direct", NULL, "postgres", RELOAD,                         \
-      "The option sslnegotiation of libpq, version 17 and later.")                                \
-    X("authentication." #who ".gssencmode", ENV "_GSSENCMODE", TEXT, member.gssencmode,           \
-      "disable|prefer|require", NULL, "prefer", RELOAD, "The option gssencmode of libpq.")        \
-    X("authentication." #who ".channel_binding", ENV "_CHANNEL_BINDING", TEXT,                    \
-      member.channel_binding, "disable|prefer|require", NULL, "prefer", RELOAD,                   \
+#define KEYS_USER(X, who, member, ENV, role)                                                       \
+    X("authentication." #who ".username", ENV "_USERNAME", TEXT, member.username, "", NULL, role,  \
+      RELOAD, "The name of the role " #who ".")                                                    \
+    X("authentication." #who ".password", ENV "_PASSWORD", SECRET, member.password, "", NULL,      \
+      "secret", RELOAD, "The password of the role " #who ".")                                      \
+    X("authentication." #who ".next_password", ENV "_NEXT_PASSWORD", SECRET, member.next_password, \
+      "", NULL, "secret", RELOAD,                                                                  \
+      "The daemon tries this one if the password is refused, while that is being changed.")        \
+    X("authentication." #who ".sslmode", ENV "_SSLMODE", TEXT, member.sslmode,                     \
+      "disable|allow|prefer|require|verify-ca|verify-full", NULL, "prefer", RELOAD,                \
+      "The option sslmode of libpq.")                                                              \
+    X("authentication." #who ".sslkey", ENV "_SSLKEY", TEXT, member.sslkey, "", NULL,              \
+      "/etc/pgbaton/pg.key", RELOAD, "The option sslkey of libpq.")                                \
+    X("authentication." #who ".sslpassword", ENV "_SSLPASSWORD", SECRET, member.sslpassword, "",   \
+      NULL, "secret", RELOAD, "The option sslpassword of libpq.")                                  \
+    X("authentication." #who ".sslcert", ENV "_SSLCERT", TEXT, member.sslcert, "", NULL,           \
+      "/etc/pgbaton/pg.crt", RELOAD, "The option sslcert of libpq.")                               \
+    X("authentication." #who ".sslrootcert", ENV "_SSLROOTCERT", TEXT, member.sslrootcert, "",     \
+      NULL, "/etc/pgbaton/ca.crt", RELOAD, "The option sslrootcert of libpq.")                     \
+    X("authentication." #who ".sslcrl", ENV "_SSLCRL", TEXT, member.sslcrl, "", NULL,              \
+      "/etc/pgbaton/ca.crl", RELOAD, "The option sslcrl of libpq.")                                \
+    X("authentication." #who ".sslcrldir", ENV "_SSLCRLDIR", TEXT, member.sslcrldir, "", NULL,     \
+      "/etc/pgbaton/crl", RELOAD, "The option sslcrldir of libpq.")                                \
+    X("authentication." #who ".sslnegotiation", ENV "_SSLNEGOTIATION", TEXT,                       \
+      member.sslnegotiation, "postgres|direct", NULL, "postgres", RELOAD,                          \
+      "The option sslnegotiation of libpq, version 17 and later.")                                 \
+    X("authentication." #who ".gssencmode", ENV "_GSSENCMODE", TEXT, member.gssencmode,            \
+      "disable|prefer|require", NULL, "prefer", RELOAD, "The option gssencmode of libpq.")         \
+    X("authentication." #who ".channel_binding", ENV "_CHANNEL_BINDING", TEXT,                     \
+      member.channel_binding, "disable|prefer|require", NULL, "prefer", RELOAD,                    \
       "The option channel_binding of libpq.")
 
 /* Below `postgresql` of one node only. Fields of struct conf_postgresql. */

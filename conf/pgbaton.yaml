@@ -58,6 +58,8 @@ restapi:
     #username: admin
     # A caller that changes something through the API must give this password. (reload)
     #password: secret
+    # The API also takes this password, while the password is being changed. (reload)
+    #next_password: secret
   # Name and password in one text, as older files have them. (reload)
   #auth: admin:secret
   # The certificate of the API (PEM). With it the API speaks HTTPS. (restart)
@@ -186,6 +188,8 @@ bootstrap:
     #hand_over_archiving: false
     # These findings are meant, so they count as notes. Each entry is a code, and may go on with @MEMBER, with :SUBJECT, or with both. (reload)
     #accept_findings: [fsync_off@n3]
+    # The nodes on which `pgbouncer enable` has run. While there is one, the primary keeps the role by which PgBouncer looks up passwords. An empty list drops that role. (reload)
+    #pgbouncer_nodes: [n1, n2]
     # A node opens one connection to each other member in this time, to find a firewall before the port of PostgreSQL or HTTP. Less than 2 s counts as 2 s, and 0 turns it off. (0..3600; default 30; reload)
     #port_probe_interval: 30
     # There is no race: the leader chooses the next primary. (no effect)
@@ -271,6 +275,8 @@ bootstrap:
       #verify: false
       # Backups use zstd, and half of the processors up to four. Your own options of pgBackRest win. `setup` sets this for a new stanza. (default false; reload)
       #fast: false
+      # If WAL that waits for the archive is about to fill the disk, it is given up, and the database stays. The archive then has a gap until the next backup. `setup` sets this. (default false; reload)
+      #allow_gap: false
       # The cluster may take over a stanza whose database has this system identifier. `pgbatonctl upgrade` sets it. (reload)
       #upgraded_from: 7301234567890123456
     # These settings are those of the section postgresql, for all nodes. Addresses, directories and passwords do not count here. (reload)
@@ -353,6 +359,10 @@ pgbouncer:
   #databases: {app: pool_size=50, "*": ""}
   # If connections to a lost primary fill a pool, and PgBouncer cannot end them one by one (before 1.24), the daemon ends all clients of that database, also the idle ones. Each start of the daemon then resumes all paused databases. It needs databases_file. (default false; reload)
   #kill_on_failover: false
+  # If the primary is lost, clients of this PgBouncer wait for the next one for up to this long. 0: they get errors meanwhile. (0..60; default 0; reload)
+  #hold_after_crash: 0
+  # Here the daemon keeps PgBouncer's auth_file, and the primary's pg_hba as its auth_hba_file. `pgbouncer enable` sets this. (restart)
+  #directory: /var/lib/postgresql/pgbouncer
 
 watchdog:
   # With automatic and required a kernel watchdog is armed while this node is primary. (off|automatic|required; default automatic; reload)
@@ -391,6 +401,8 @@ postgresql:
       username: postgres
       # The password of the role superuser. (reload)
       password: secret
+      # The daemon tries this one if the password is refused, while that is being changed. (reload)
+      #next_password: secret
       # The option sslmode of libpq. (disable|allow|prefer|require|verify-ca|verify-full; reload)
       #sslmode: prefer
       # The option sslkey of libpq. (reload)
@@ -416,6 +428,8 @@ postgresql:
       username: replicator
       # The password of the role replication. (reload)
       password: secret
+      # The daemon tries this one if the password is refused, while that is being changed. (reload)
+      #next_password: secret
       # The option sslmode of libpq. (disable|allow|prefer|require|verify-ca|verify-full; reload)
       #sslmode: prefer
       # The option sslkey of libpq. (reload)
@@ -441,6 +455,8 @@ postgresql:
       #username: rewind
       # The password of the role rewind. (reload)
       #password: secret
+      # The daemon tries this one if the password is refused, while that is being changed. (reload)
+      #next_password: secret
       # The option sslmode of libpq. (disable|allow|prefer|require|verify-ca|verify-full; reload)
       #sslmode: prefer
       # The option sslkey of libpq. (reload)

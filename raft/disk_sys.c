@@ -143,7 +143,10 @@ enum status disk_lock(const char *dir, int *fd, struct err *err)
 
 enum status disk_await_lock(const char *dir, int *fd, struct err *err)
 {
-    enum { TRIES = 100, PAUSE_US = 10000 };
+    enum {
+        TRIES = 100,
+        PAUSE_US = 10000
+    };
     enum status status = disk_lock(dir, fd, err);
 
     for (int i = 0; i < TRIES && status == STATUS_REFUSED; i++) {
