@@ -5,6 +5,7 @@
 #include "backup/catalogue.h"
 #include "base/amount.h"
 #include "base/assert.h"
+#include "base/name.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "cli/member.h"
@@ -281,6 +282,22 @@ void edit_tell_edited_hba(const struct node *cluster, struct text *out)
                 member_field(at, "name"));
         }
     }
+}
+
+enum status edit_refuse_edited_hba(const struct node *cluster, const char *only, struct err *err)
+{
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
+        const char *name = member_field(at, "name");
+
+        if ((only == NULL || text_equal(name, only)) && told_has(cluster, at, FINDING_HBA_EDITED)) {
+            return ERR(
+                err, REFUSED,
+                "this would undo an edit of pg_hba.conf on %s. First keep its rules with `" CTL_NAME
+                " edit-config --take %s:pg_hba`, or drop them with `" CTL_NAME " reload %s`",
+                name, name, name);
+        }
+    }
+    return STATUS_OK;
 }
 
 static struct conf_backup find_problems(

@@ -7,6 +7,7 @@
 #define PGBATON_CLI_EDIT_H
 
 #include "base/attr.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "conf/tree.h"
 
@@ -50,6 +51,11 @@ void edit_tell_altered(const struct node *patch, const struct node *cluster, str
 
 /* Adds a line for each member whose edited pg_hba.conf any change replaces. */
 void edit_tell_edited_hba(const struct node *cluster, struct text *out);
+
+/* REFUSED if a member has such an edit that --take can keep. `only` is its name, or NULL for any.
+ */
+MUST_CHECK enum status edit_refuse_edited_hba(
+    const struct node *cluster, const char *only, struct err *err);
 
 /* Adds a line for each warning that is new in `wanted`, such as of a value that is too low. */
 void edit_tell_warnings(

@@ -742,6 +742,17 @@ ROW(POOLER_RULE_REJECTS, POOLER, NOTE, 0,
     "for clients that need PgBouncer, put a line with plain names, a network in numbers and "
     "scram-sha-256 above it")
 
+/* These come first, because the remedies of the next topic write that file anew. */
+TOPIC(BY_HAND, "Edits of a generated pg_hba.conf")
+ROW(HBA_EDITED, BY_HAND, NOTE, 0,
+    "its pg_hba.conf was edited by hand, and the next change of settings or of the primary undoes "
+    "that",
+    CTL("edit-config --take {member}:pg_hba") " makes its rules the cluster's")
+ROW(OWN_HBA_EDITED, BY_HAND, NOTE, 0,
+    "its pg_hba.conf was edited by hand, and the next change of settings or of the primary undoes "
+    "that",
+    "make the same change in postgresql.pg_hba of its settings file, or in the list for its role")
+
 TOPIC(PEERS, "What the other nodes see, and how the nodes differ")
 ROW(PORT_CLOSED, PEERS, WARNING, OUTAGE,
     "its PostgreSQL runs, but no other node can connect to port {port} of {host}, so {consequence}",
@@ -776,16 +787,6 @@ ROW(PARAMETER_DIFFERS, PEERS, NOTE, 0,
 ROW(MORE_PARAMETERS_DIFFER, PEERS, NOTE, 0,
     "ALTER SYSTEM has set more parameters here than can be named, and they differ on {other}",
     "compare postgresql.auto.conf on both, and move the lines to postgresql.parameters")
-
-TOPIC(BY_HAND, "Edits of a generated pg_hba.conf")
-ROW(HBA_EDITED, BY_HAND, NOTE, 0,
-    "its pg_hba.conf was edited by hand, and the next change of settings or of the primary undoes "
-    "that",
-    CTL("edit-config --take {member}:pg_hba") " makes its rules the cluster's")
-ROW(OWN_HBA_EDITED, BY_HAND, NOTE, 0,
-    "its pg_hba.conf was edited by hand, and the next change of settings or of the primary undoes "
-    "that",
-    "make the same change in postgresql.pg_hba of its settings file, or in the list for its role")
 
 TOPIC(FILES, "Lines in PostgreSQL's configuration files")
 ROW(LINE_INVALID, FILES, WARNING, SETTING,

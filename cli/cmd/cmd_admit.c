@@ -5,6 +5,7 @@
 
 #include "base/name.h"
 #include "cli/cmd.h"
+#include "cli/edit.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/samenet_sys.h"
@@ -83,6 +84,7 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
         this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||
         ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK ||
         ctl_get(ctl, "/config", &job.config, job.etag, &err) != STATUS_OK ||
+        edit_refuse_edited_hba(cluster, NULL, &err) != STATUS_OK ||
         cluster_check_free(job.config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }

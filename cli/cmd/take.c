@@ -13,6 +13,7 @@
 #include "cli/select.h"
 #include "cli/told.h"
 #include "conf/hba_file.h"
+#include "conf/pgparams.h"
 #include "conf/value.h"
 #include "findings/altered.h"
 
@@ -148,7 +149,8 @@ static int read_rules(const struct take *take, struct node *config)
     if (!told_has(take->cluster, take->source, FINDING_HBA_EDITED)) {
         return ctl_error(
             "%s reports no edit of the cluster's pg_hba.conf; `" CTL_NAME
-            " check` shows hba_edited a few seconds after one",
+            " check` shows hba_edited a few seconds after one. If the file has been written anew, "
+            "`" CTL_NAME " why --all` names the copy",
             name);
     }
     if (ask(take->ctl, take->source, error_query, &text) != CTL_OK) {
@@ -234,6 +236,12 @@ static int read_parameter(const struct take *take, struct node *config)
     const char *value = NULL;
     char path[TREE_PATH_MAX];
 
+    if (pgparams_is_shared(take->name) && !text_equal(take->name, "wal_keep_size")) {
+        return ctl_error(
+            "ALTER SYSTEM has no effect on %s, because all nodes need the same value; give it with "
+            "-p %s=VALUE",
+            take->name, take->name);
+    }
     if (edit_is_altered(take->source, take->name) &&
         ask_value(take, take->source, true, &value) != CTL_OK) {
         return CTL_FAILED;
@@ -324,6 +332,8 @@ int take_read(
     struct node *config)
 {
     struct take take = {.ctl = ctl, .cluster = cluster};
+    bool takes_rules = false;
+    struct err err;
     int status = CTL_OK;
 
     for (size_t i = 0; status == CTL_OK && i < words->count; i++) {
@@ -335,6 +345,11 @@ int take_read(
         }
         status =
             text_equal(take.name, HBA) ? read_rules(&take, config) : read_parameter(&take, config);
+        takes_rules |= text_equal(take.name, HBA);
+    }
+    if (status == CTL_OK && words->count > 0 && !takes_rules &&
+        edit_refuse_edited_hba(cluster, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
     }
     return status;
 }

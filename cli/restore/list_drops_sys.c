@@ -30,6 +30,7 @@ struct listing {
     const struct recovery_span *span; /* The one that is being read. */
     uint64_t row_count;
     bool has_holes;
+    bool wal_waits;
     size_t name_count;
     struct database_name {
         uint32_t oid;
@@ -251,6 +252,12 @@ static enum status read_spans(struct listing *listing, struct err *err)
             "the list may lack commits, because the archive has a gap; `" CTL_NAME
             " backup verify` names all damage");
     }
+    if (listing->wal_waits) {
+        return ERR(
+            err, NOT_FOUND,
+            "the list lacks the newest commits, because their WAL still waits for the archive; "
+            "`" CTL_NAME " list` says why");
+    }
     return STATUS_OK;
 }
 
@@ -289,7 +296,11 @@ static enum status search(struct restore *restore, struct err *err)
     enum status status;
 
     (void)signal(SIGPIPE, SIG_IGN); /* The spool must also go after `| head`. */
-    (void)serving_archive(restore);
+    /* WAL that still waits on the primary is no damage. */
+    if (!serving_archive(restore) && restore->recovery.plan.written_lsn != 0) {
+        restore->recovery.plan.written_lsn = 0;
+        listing.wal_waits = true;
+    }
     if (recovery_survey(&restore->recovery, &listing.survey, err) != STATUS_OK) {
         return err->status;
     }

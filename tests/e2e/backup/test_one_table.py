@@ -249,6 +249,19 @@ def test_the_list_skips_early_wal_and_crosses_a_switchover(lab, node, spare):
 
 
 @pytest.mark.long
+def test_wal_that_waits_for_the_archive_fails_the_list_and_is_no_damage(lab, node):
+    since = now(lab)
+    write_segments(lab, 1)
+    [folder] = lab.repository.path.glob("archive/*/*/0000000?00000000")
+    folder.chmod(0o550)
+    try:
+        said = restore(node, "--list-drops", "--since", since, status=1)
+    finally:
+        folder.chmod(0o750)
+    assert "still waits for the archive" in said and "damage" not in said
+
+
+@pytest.mark.long
 def test_a_gap_fails_the_list_and_hides_no_later_drop(lab, spare):
     since = now(lab)
     lost = write_segments(lab, 3)[1]

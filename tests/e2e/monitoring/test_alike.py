@@ -105,6 +105,13 @@ def test_an_edit_of_pg_hba_conf_is_named_and_its_remedy_works(lab):
     assert has_copy(node, rule)
     told = lab.ctl("edit-config", "-p", "geqo=off", typed="n\n", check=False).stdout
     assert f"The edited pg_hba.conf of {node.name}" in told
+    lab.sql(node.name, "ALTER SYSTEM SET geqo_seed = 0.5")
+    unlike.wait_for(lab, "parameter_differs", node.name)
+    for words in (("admit", "10.2.0.0/24"), ("settings", "set", "tags.noloadbalance=true"),
+                  ("edit-config", "--take", f"{node.name}:geqo_seed")):
+        result = lab.ctl(*words, "--force", on=node.name, check=False)
+        assert result.returncode == 1 and "would undo an edit" in result.stderr
+    lab.sql(node.name, "ALTER SYSTEM RESET geqo_seed")
 
     file = node.data / "pg_hba.conf"
     sound = file.read_text()
