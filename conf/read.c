@@ -493,6 +493,9 @@ static bool may_be_foreign(const struct node *root, const char *path)
         {"vip_tickle",                       NULL                  },
     };
 
+    if (text_ends_with(path, ".next_password")) { /* The API and each role have one. */
+        return true;
+    }
     for (size_t i = 0; i < ARRAY_SIZE(newer); i++) {
         const size_t length = strlen(newer[i].name);
 
