@@ -34,7 +34,7 @@ trap 'wait; exit 130' INT
 make_() { echo "$MAKE --no-print-directory -j$cores $*"; }
 # This build is optimised like a release, because the simulator runs long.
 make_gcc() { make_ CC=gcc OUT=build/check/gcc CFLAGS=-g1 CFLAGS+=-O2 TEST_CFLAGS=-O1 "$@"; }
-make_asan() { make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 "$@"; }
+make_asan() { make_ CC=gcc MODE=asan OUT=build/check/asan CFLAGS=-g1 TEST_CFLAGS=-O0 "$@"; }
 
 # --- make quick and make check ---
 

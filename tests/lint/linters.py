@@ -74,6 +74,9 @@ def plan(files: list[pathlib.Path], clang_tidy: str, cflags: list[str]) -> list[
 
     # A new header is read by itself, so no header is judged through the file that includes it.
     tidy = [clang_tidy, "--quiet", f"--config-file={ROOT}/.clang-tidy", "--header-filter=^$"]
+    # Nine tenths of the time would go into the analyzer's longest paths. `make tidy` follows them.
+    tidy += [f"--extra-arg={word}"
+             for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000")]
     runs = [Run("clang-tidy", [*tidy, file, "--", "-x", name, standard, "-I.", *cflags])
             for name, standard in (("c", "-std=c11"), ("c++", "-std=c++17"))
             for file in written_in(name)]

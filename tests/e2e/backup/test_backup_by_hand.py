@@ -91,6 +91,7 @@ def test_a_lasting_outage_is_not_taken_for_the_end_of_the_archive(lab):
     assert "out of reach for a minute" in said and "archive.info" in said
 
 
+@pytest.mark.long
 def test_a_full_backup_says_what_will_expire(lab):
     first = lab.repository.labels()[0]
     lab.patch_config({"auto_backup": {"keep": 1}})

@@ -124,6 +124,7 @@ def test_verify_names_a_backup_whose_folder_is_gone(lab):
     assert done.returncode == 1 and oldest in done.stdout, done.stdout + done.stderr
 
 
+@pytest.mark.long
 def test_a_stanza_without_archive_info_names_a_way_on_that_works(lab):
     for file in lab.repository.path.glob("archive/demo/archive.info*"):
         file.unlink()

@@ -30,6 +30,7 @@ def test_commits_during_the_pause_of_a_restore_can_be_restored():
             assert copy_of(lab, now(lab))[1] == []
 
 
+@pytest.mark.long
 def test_a_late_yes_leaves_another_restore_alone():
     with Lab(names=("n1",), dcs={"ttl": 10}) as lab:
         start_story(lab)

@@ -88,6 +88,7 @@ def test_a_key_lets_force_go_on_without_a_quorum(lab):
     assert lab.wait_for_primary() == first
 
 
+@pytest.mark.long
 def test_a_repaired_primary_ends_the_later_era_only_if_that_is_lost_and_the_operator_says_so(lab):
     old, first, second = whole(lab)
     leave_alone_and_stop(lab, old, [second, first])
@@ -140,6 +141,7 @@ def begin_an_era_that_nobody_hears_of(lab, candidate, other):
     lab.kill_node(other)
 
 
+@pytest.mark.long
 def test_list_leads_back_to_a_primary_that_an_unfinished_failover_has_stopped(lab):
     old, first, second = whole(lab)
     leave_alone_and_stop(lab, old, [second, first])

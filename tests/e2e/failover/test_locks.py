@@ -122,6 +122,7 @@ def waiting_behind(lab, reader, waiter, table, statement):
     ("pg_attribute", "on", 20),  # Longer than the daemon bears a user who blinds it.
     ("pg_authid", "off", 8),
 ])
+@pytest.mark.long
 def test_a_superusers_vacuum_full_waits_behind_a_dump_and_is_named(
         lab, primary, table, titles, seconds):
     with settings(lab, primary_probe_timeout=4):

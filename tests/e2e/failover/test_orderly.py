@@ -95,6 +95,7 @@ def test_a_replica_takes_over_with_the_vote_of_one_that_was_off_since_the_shutdo
     lab.assert_nothing_lost(probe)
 
 
+@pytest.mark.long
 def test_a_replica_that_was_in_repair_makes_a_majority_with_the_primary(lab):
     primary, repaired, rebooted = whole(lab)
     with lab.probe() as probe:

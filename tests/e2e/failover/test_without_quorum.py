@@ -3,6 +3,8 @@
 import re
 import shutil
 
+import pytest
+
 from orderly import (QUORUM, assert_all_have, assert_nobody_serves, booted_with_a_late_link, flat,
                      go_on, leave_alone_and_stop, wait_for_followers, wait_for_words, whole)
 
@@ -67,6 +69,7 @@ def test_one_failover_replaces_the_last_primary_which_then_acknowledges_nothing(
     assert lab.sql(old, "SELECT name FROM steps WHERE name = %s", old) == []
 
 
+@pytest.mark.long
 def test_force_is_enough_beside_a_new_disk_and_a_replica_with_more_wal_keeps_it(lab):
     old, first, second = whole(lab, "off")
     leave_alone_and_stop(lab, old, [first, second])
@@ -91,6 +94,7 @@ def test_force_is_enough_beside_a_new_disk_and_a_replica_with_more_wal_keeps_it(
     wait_for_words(lab, first, "history", "wrote alone is lost")
 
 
+@pytest.mark.long
 def test_recover_keeps_the_replica_that_it_hears_and_the_old_primary_acknowledges_nothing(lab):
     """It comes last, because the old primary is no member afterwards."""
     old, first, second = whole(lab)

@@ -233,6 +233,7 @@ def test_a_subscriber_that_was_ahead_misses_no_commit_of_the_next_primary(lab, r
     assert "removes the replication slot" not in lab.nodes[old].log.read_text()
 
 
+@pytest.mark.long
 def test_a_list_of_all_members_stops_no_rows_and_list_says_who_is_awaited(lab, reader):
     def give(slots):
         lab.patch_config({"postgresql": {"parameters": {"synchronized_standby_slots": slots}}})
@@ -252,6 +253,7 @@ def test_a_list_of_all_members_stops_no_rows_and_list_says_who_is_awaited(lab, r
     give(None)
 
 
+@pytest.mark.long
 def test_the_subscriber_waits_for_the_synchronous_replicas_that_there_are(lab, reader):
     status, answer = lab.rest(lab.wait_for_primary(), "/config", "PATCH", {MANAGE: "sometimes"})
     assert status == 400 and MANAGE in answer and "true or false" in answer, answer

@@ -77,6 +77,7 @@ def test_old_data_outlive_a_command_that_destroys_them_and_a_crash_of_the_machin
 
 
 @pytest.mark.parametrize("remedy", ["room", "reinit"])
+@pytest.mark.long
 def test_without_room_for_both_the_only_copy_of_a_site_waits_and_says_so(remedy):
     with second_site({}, volume="postgres") as lab:
         home = lab.node("b1").home

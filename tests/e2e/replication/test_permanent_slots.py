@@ -143,6 +143,7 @@ def test_a_slot_that_cannot_be_made_does_not_stop_the_others(lab):
     lab.patch_config({"slots": None})
 
 
+@pytest.mark.long
 def test_256_slots_with_the_longest_names_go_on_where_their_readers_were(lab):
     old, candidate = lab.primary(), lab.replicas()[0]
     lab.wait_for(lambda: all(len(slots(lab, name)) == 2 for name in lab.nodes), "no older slots")

@@ -17,9 +17,8 @@ from machines import MAJOR, Machines
 NEWEST = "18"
 LAYOUTS = [
     layouts.Volumes,
-    layouts.Tls,
     *(pytest.param(layout, marks=pytest.mark.long)
-      for layout in (layouts.Debian, layouts.Roles, layouts.Names, layouts.Backrest)),
+      for layout in (layouts.Tls, layouts.Debian, layouts.Roles, layouts.Names, layouts.Backrest)),
 ]
 
 # These depend on the role of a node.

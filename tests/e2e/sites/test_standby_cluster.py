@@ -109,6 +109,7 @@ def test_a_site_takes_over_and_gives_back(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(121,)]], "the rows of site A on site B")
 
 
+@pytest.mark.long
 def test_a_site_that_has_begun_a_timeline_of_its_own_is_rewound(sites):
     lab = sites
     old = lab.primary()
