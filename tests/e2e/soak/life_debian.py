@@ -164,7 +164,10 @@ class Life:
     def assert_sound(self):
         for name, machine in self.site.machines.items():
             lines = json.loads(machine.run("pgbatonctl", "check", "-f", "json", ok=None))
-            alarms = [line for line in lines if line["State"] in ("warning", "wrong")]
+            # A power cut may meet a commit that still waits for its replica. `check` rightly names
+            # that loss, and judge() has shown that the application was never promised this row.
+            alarms = [line for line in lines if line["State"] in ("warning", "wrong")
+                      and line["Code"] != "loss_unacknowledged"]
             assert not alarms, f"`check` on {name}: {alarms}"
             failed = machine.run("systemctl", "--failed", "--no-legend")
             assert not failed, f"{name}: {failed}"
