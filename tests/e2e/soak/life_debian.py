@@ -40,6 +40,7 @@ class Life:
         self.site, self.application, self.chance = site, Application(site), random.Random(SEED)
         self.wanted = {}  # The parameters that people have set.
         self.has_old_pooler = DEBIAN == "12"  # `pgbouncer enable` refuses its PgBouncer.
+        self.lost_power = set()  # The nodes that had a power cut as the primary.
         self.changes = self.remedies = 0
 
     def some_node(self):
@@ -126,6 +127,7 @@ class Life:
             site.reboot(old)
         else:
             site.switch_off(old)
+            self.lost_power.add(old)
             self.judge(before)
             site.switch_on(old)
 
@@ -167,7 +169,8 @@ class Life:
             # A power cut may meet a commit that still waits for its replica. `check` rightly names
             # that loss, and judge() has shown that the application was never promised this row.
             alarms = [line for line in lines if line["State"] in ("warning", "wrong")
-                      and line["Code"] != "loss_unacknowledged"]
+                      and not (line["Code"] == "loss_unacknowledged"
+                               and line["Member"] in self.lost_power)]
             assert not alarms, f"`check` on {name}: {alarms}"
             failed = machine.run("systemctl", "--failed", "--no-legend")
             assert not failed, f"{name}: {failed}"
