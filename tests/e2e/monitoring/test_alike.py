@@ -127,6 +127,18 @@ def test_an_edit_of_pg_hba_conf_is_named_and_its_remedy_works(lab):
 
 
 @pytest.mark.long
+def test_the_reload_that_a_refusal_names_drops_an_edit(lab):
+    node = lab.nodes[lab.replicas()[0]]
+    rule = add_rule(node, "192.0.2.128/25")
+    unlike.wait_for(lab, "hba_edited", node.name)
+    refusal = lab.ctl("admit", "10.2.0.0/24", "--force", on=node.name, check=False).stderr
+    assert f"`pgbatonctl reload {node.name}`" in refusal
+    lab.ctl("reload", node.name, "--force")
+    unlike.wait_for_none(lab)
+    assert not has_rule(node, rule) and has_copy(node, rule)
+
+
+@pytest.mark.long
 def test_rules_of_a_nodes_own_file_get_other_advice(lab):
     node = lab.nodes[lab.replicas()[0]]
     rules = lab.rest(node.name, "/config")[1]["postgresql"]["pg_hba"]

@@ -1,7 +1,5 @@
 """Nodes that differ on purpose, and ordinary changes, give no finding at any moment."""
 
-import time
-
 import pytest
 
 import unlike
@@ -11,9 +9,19 @@ from release import NEWEST
 pytestmark = pytest.mark.long
 
 
+def they_run(lab, names):
+    members = lab.members()
+    return (sorted(members.get(name, {}).get("state", "") for name in names)
+            == ["running"] + ["streaming"] * (len(names) - 1))
+
+
 def wait_until_they_run(lab, names):
-    lab.wait_for(lambda: sorted(lab.members().get(name, {}).get("state", "") for name in names)
-                 == ["running"] + ["streaming"] * (len(names) - 1), "the servers")
+    lab.wait_for(lambda: they_run(lab, names), "the servers")
+
+
+def stay_healthy(lab, names, seconds):
+    """Meanwhile the watcher sees what the next statuses bring."""
+    lab.wait_while(lambda: they_run(lab, names), seconds, "the servers must go on running")
 
 
 def add_networks(lab, names):
@@ -23,14 +31,14 @@ def add_networks(lab, names):
         lab.patch_config({"postgresql": {"pg_hba": [*rules, rule]}})
         lab.wait_for(lambda: all(rule in (lab.nodes[name].data / "pg_hba.conf").read_text()
                                  for name in names), "the new rule")
-        time.sleep(2)  # The watcher shall see what the next statuses bring.
+        stay_healthy(lab, names, 2)
 
 
 def roll(lab, names):
     lab.ctl("edit-config", "--force", "-p", "timezone=Asia/Tokyo", "-p", "max_connections=120")
     lab.ctl("restart", "--force", "--pending", "--switchover")
     wait_until_they_run(lab, names)
-    time.sleep(5)  # The watcher shall see what the restarted nodes find.
+    stay_healthy(lab, names, 5)
 
 
 def alter(lab, name, parameter):
