@@ -184,6 +184,7 @@ def test_a_command_that_was_killed_goes_on_and_goes_back(site, first, second):
 
 def test_one_command_on_each_node_lets_clients_in(site):
     site.authority.write_text(site.any().run("pgbatonctl", "tls", "authority"))
+    site["n2"].run("rm", "/etc/ssl/certs/ca-certificates.crt")  # A small system has none.
     for name in NAMES:
         print(pgbouncer(site[name], "enable"))
         session = site.connect(name, sslmode="verify-full", sslrootcert=site.authority)
