@@ -17,6 +17,7 @@ from typing import Any
 import empty_machine
 import lab
 import net
+import pgbouncers
 import pooler
 import pools
 import repository
@@ -30,8 +31,8 @@ MAX_CONNECTIONS = 2200  # The sessions of overhead.py need them.
 PATRONI_HAPROXY = pathlib.Path("/usr/share/doc/patroni/examples/haproxy.cfg")
 # Those with which conf/haproxy.cfg finds the primary.
 OUR_CHECKS = "inter 200ms fastinter 50ms downinter 40ms fall 2 rise 1"
-SHIPPED = "those of `setup --vip ADDRESS --pgbouncer --tls --backup DIR --tune`, with quorum"
-BARE = "those of `setup --vip ADDRESS --pgbouncer`, with quorum"
+SHIPPED = "those of `setup --vip ADDRESS --tls --backup DIR --tune`, with quorum"
+BARE = "those of `setup --vip ADDRESS`, with quorum"
 
 WAYS = {
     "address": "floating address",
@@ -39,6 +40,7 @@ WAYS = {
     "pgbouncer": "PgBouncer",
     "pgbouncer-primary": "PgBouncer of the primary",
 }
+DIRECT_WAYS = ("address", "haproxy")
 
 
 class Deployment(abc.ABC):
@@ -85,7 +87,7 @@ class Deployment(abc.ABC):
         self.changed = time.monotonic()
         self.wait_until_ready()
         for role in pools.DRIVERS:
-            self.cluster.sql(None, f"CREATE ROLE {role} LOGIN PASSWORD %s", pools.SECRET)
+            self.cluster.sql(None, f"CREATE ROLE {role} LOGIN PASSWORD %s", pools.PASSWORD)
         self.cluster.sql(None, f"CREATE DATABASE {pools.DATABASE} OWNER psycopg")
         self.cluster.sql(
             f"host={ADDRESS} dbname={pools.DATABASE} user=psycopg password={pools.PASSWORD}",
@@ -164,6 +166,15 @@ class Deployment(abc.ABC):
     def crash(self, name: str) -> None:
         self.cluster.kill_postmaster(name)
 
+    def end_sessions(self, name: str) -> None:
+        """The primary stays healthy, so the application needs only the time to fill its pool."""
+        self.cluster.sql(name, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                         " WHERE datname = %s", pools.DATABASE)
+
+    def mark_later_sessions(self, name: str) -> None:
+        self.cluster.sql(name, f"ALTER DATABASE {pools.DATABASE} SET {pools.GENERATION} = %s",
+                         secrets.token_hex(4))
+
     def shut_down(self, name: str) -> None:
         self.stop_services(name)
         self.cut_power(name)
@@ -185,7 +196,8 @@ def systemctl() -> str:
     ours = re.search(r"^Capability bounding set: (.*)", net.run("setpriv", "--dump"), re.MULTILINE)
     assert ours, "setpriv --dump names no capabilities"
     names = [name for name in granted.replace("cap_", "").split() if name in ours[1].split(",")]
-    return re.sub(r"caps=\+\S+", "caps=+" + ",+".join(names), empty_machine.SYSTEMCTL)
+    script = re.sub(r"caps=\+\S+", "caps=+" + ",+".join(names), empty_machine.SYSTEMCTL)
+    return script.replace("esac\n", f"{pgbouncers.SYSTEMCTL_CASES}esac\n")
 
 
 def mount_repository(machine: Any) -> None:
@@ -210,13 +222,14 @@ class SetupLab(systems.QuorumLab):
 class Baton(Deployment):
     """What `setup` and `join` of one build make on empty machines."""
 
-    ways = tuple(WAYS)
     steady_seconds = systems.STEADY_SECONDS
 
     def __init__(self, build: pathlib.Path, is_shipped: bool = True) -> None:
         super().__init__(SetupLab(), SHIPPED if is_shipped else BARE)
         self.is_shipped = is_shipped
         self.build = build
+        self.has_pgbouncer = build == lab.BUILD  # The last release lacks `pgbouncer enable`.
+        self.ways = tuple(WAYS) if self.has_pgbouncer else DIRECT_WAYS
         self.machines: dict[str, Any] = {}
 
     def run(self, name: str, *command: str) -> None:
@@ -238,20 +251,20 @@ class Baton(Deployment):
             root = self.machines[name].root
             node.data = root / settings["postgresql"]["data_dir"].lstrip("/")
             node.log.symlink_to(root / "var/log/pgbaton")
-            (node.dir / "pgbouncer.log").symlink_to(root / "var/log/pgbouncer")
         self.cluster.wait_until_ready()
-        for name, machine in self.machines.items():
-            folder = machine.root / "etc/pgbouncer"
-            shutil.copyfile(first.root / "etc/pgbaton/pgbouncer.ini", folder / "pgbouncer.ini")
-            users = "".join(f'"{role}" "{pools.SECRET}"\n' for role in pools.DRIVERS)
-            (folder / "userlist.txt").write_text(users)
-            self._start_pgbouncer(name)
         change = f"max_connections={MAX_CONNECTIONS}"
         self.run("n1", "pgbatonctl", "edit-config", "--pg", change, "--force")
         self.cluster.wait_for(
             lambda: sum(m.get("pending_restart", 0) for m in self.cluster.members().values())
             == len(self.machines), "a pending restart of all nodes")
         self.run("n1", "pgbatonctl", "restart", settings["scope"], "--force")
+        if self.has_pgbouncer:
+            for name, machine in self.machines.items():
+                self.cluster.wait_until_ready()
+                pgbouncers.install(machine)
+                self.run(name, "pgbatonctl", "pgbouncer", "enable")
+                (self.cluster.nodes[name].dir / "pgbouncer.log").symlink_to(
+                    machine.root / "var/log/pgbouncer")
 
     def _make_machines(self) -> None:
         programs = self.cluster.dir / "bin"
@@ -266,7 +279,6 @@ class Baton(Deployment):
         for name in self.cluster.nodes:
             machine = self.new_machine(name)
             (machine.root / "run/code").write_text(code)
-            (machine.root / "etc/pgbouncer").mkdir()
             self.machines[name] = machine
 
     def new_machine(self, host: str) -> Any:
@@ -281,7 +293,7 @@ class Baton(Deployment):
         parts = ("--tls", "--backup", shipped.BACKUP, "--tune") if self.is_shipped else ()
         setup = self.machines["n1"].popen(
             "pgbatonctl", "setup", *(f"{name}={node.address}" for name, node in nodes.items()),
-            "--vip", f"{ADDRESS}/24", "--pgbouncer", *parts, *code)
+            "--vip", f"{ADDRESS}/24", *parts, *code)
         said = ""
         for line in setup.stdout:
             said += line
@@ -290,14 +302,6 @@ class Baton(Deployment):
                     self.run(name, "pgbatonctl", "join", nodes["n1"].address, *code)
         if setup.wait() != 0:
             raise RuntimeError(f"setup: {said}")
-
-    def _start_pgbouncer(self, name: str) -> None:
-        socket = self.machines[name].root / f"run/postgresql/.s.PGSQL.{pooler.PORT}"
-        socket.unlink(missing_ok=True)
-        self.run(name, "sh", "-c", f"setsid {' '.join(systems.AS_POSTGRES)} pgbouncer "
-                 "/etc/pgbouncer/pgbouncer.ini </dev/null >>/var/log/pgbouncer 2>&1 & "
-                 "echo $! >/run/pgbouncer.pid")
-        self.cluster.wait_for(socket.exists, f"PgBouncer on {name}")
 
     def haproxy_file(self) -> str:
         return str((self.machines["n1"].root / "etc/pgbaton/haproxy.cfg").read_text())
@@ -315,22 +319,25 @@ class Baton(Deployment):
 
     def stop_services(self, name: str) -> None:
         self.run(name, "systemctl", "stop", "pgbaton")
-        file = self.machines[name].root / "run/pgbouncer.pid"
-        os.kill(lab.living(file), signal.SIGTERM)
-        self.cluster.wait_for(lambda: lab.living(file) is None, "the end of PgBouncer")
+        if self.has_pgbouncer:
+            file = self.machines[name].root / pgbouncers.PID_FILE
+            os.kill(lab.living(file), signal.SIGINT)  # As Debian's unit does.
+            self.cluster.wait_for(lambda: lab.living(file) is None, "the end of PgBouncer")
 
     def start_services(self, name: str) -> None:
         self.machines[name].cut_power()
         self.machines[name].boot()
         mount_repository(self.machines[name])
         self.run(name, "systemctl", "enable", "--now", "pgbaton")
-        self._start_pgbouncer(name)
+        if self.has_pgbouncer:
+            pgbouncers.install(self.machines[name])
+            self.run(name, "systemctl", "restart", pgbouncers.UNIT)
 
 
 class Patroni(Deployment):
     """At its fastest, with vip-manager and its own file for HAProxy, which checks as ours does."""
 
-    ways = ("address", "haproxy")
+    ways = DIRECT_WAYS
 
     def __init__(self) -> None:
         cluster = systems.FullPatroniLab(systems.PATRONI_FASTEST)

@@ -1,6 +1,7 @@
-"""pool_psycopg.py DSN SESSIONS PAUSE STATEMENT: an application on psycopg 3 and its pool.
+"""pool_psycopg.py DSN SESSIONS PERIOD PAUSE STATEMENT: an application on psycopg 3 and its pool.
 
-It sets no time-out and no keepalive. pools.py describes the lines that it prints.
+It sets no time-out and no keepalive, and the driver prepares the statement as it does by default.
+pools.py describes the lines that it prints.
 """
 
 import os
@@ -18,23 +19,30 @@ def say(session: int, event: str, text: object = "") -> None:
     os.write(1, f"{time.monotonic():.6f} {session} {event} {words}\n".encode())
 
 
-def work(pool: Any, session: int, pause: float, statement: str) -> None:
+def await_turn(share: float, period: float) -> None:
+    """Each session has its own moment in the period. Without a period none rests."""
+    if period > 0:
+        time.sleep((share * period - time.monotonic()) % period)
+
+
+def work(pool: Any, session: int, period: float, pause: float, statement: str) -> None:
     while True:
         try:
             with pool.connection() as connection:
                 say(session, "begin")
-                # Before version 1.21, PgBouncer cannot pool prepared statements.
-                [server] = connection.execute(statement, prepare=False).fetchone()
+                [server] = connection.execute(statement).fetchone()
             say(session, "ok", server)
+            await_turn(session / pool.min_size, period)
         except psycopg.Error as error:
             say(session, "error", error)
             time.sleep(pause)
 
 
-def main(dsn: str, sessions: str, pause: str, statement: str) -> None:
+def main(dsn: str, sessions: str, period: str, pause: str, statement: str) -> None:
     pool = psycopg_pool.ConnectionPool(dsn, min_size=int(sessions))
+    pool.wait()
     threads = [
-        threading.Thread(target=work, args=(pool, session, float(pause), statement))
+        threading.Thread(target=work, args=(pool, session, float(period), float(pause), statement))
         for session in range(int(sessions))
     ]
     for thread in threads:

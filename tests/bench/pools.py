@@ -1,9 +1,10 @@
-"""Applications with a pool of busy sessions, and what they have seen of a fault.
+"""Applications with a pool of sessions, and what they have seen of a fault.
 
 Each application is a process that prints lines "TIME SESSION EVENT TEXT", with the time of
 CLOCK_MONOTONIC. The events are `begin` when the pool has given the session a connection, `ok` with
 the server that has committed, and `error` with the message. A server is known by the time at which
-its postmaster started, because an address may float.
+its postmaster started, because an address may float. The parameter GENERATION tells old sessions of
+one server from new ones.
 """
 
 import bisect
@@ -27,20 +28,17 @@ JARS = [f"/usr/share/java/{name}.jar"
 DRIVERS = {"psycopg": "psycopg", "jdbc": "JDBC"}  # Each has a role of its name.
 DATABASE = "app"
 PASSWORD = "bench-application"
-# That password as pg_authid has it. The manual puts this form into PgBouncer's userlist.txt.
-SECRET = ("SCRAM-SHA-256$4096:YmVuY2gtYXBwbGljYXRpbw==$"
-          "hYwp5A+iyWJN07S1iD7lnDylPWCcE6NEXauxE69EB0k=:"
-          "S+HOdHA+7N1MMIoehqeAVkqC4Zt/UmSYNUSegOnjqbw=")
+GENERATION = "bench.generation"
 SESSIONS = 32
 SHARE = 0.9
 # All in seconds.
-WORK = 0.2  # A transaction sleeps for this long in the server.
+PERIOD = 0.2  # Each session makes one transaction in this time.
 PAUSE = 0.05  # A session waits for this long after an error.
 WINDOW = 2.0  # Over this time the usual throughput is measured, and a throughput has to last.
 HANG = 3.0
 
-STATEMENT = (f"INSERT INTO orders SELECT now() FROM pg_sleep({WORK}) "
-             "RETURNING extract(epoch FROM pg_postmaster_start_time())::text")
+# For how long a transaction sleeps in the server. Its session rests until its next turn.
+LOADS = {"ordinary": PERIOD / 10, "busy": PERIOD}
 
 
 class Target(NamedTuple):
@@ -54,10 +52,12 @@ def compile_java() -> None:
                    check=True)
 
 
-def command(driver: str, target: Target) -> list[str]:
+def command(driver: str, target: Target, work: float) -> list[str]:
     hosts = ",".join(f"{host}:{target.port}" for host in target.hosts)
     url = f"postgresql://{hosts}/{DATABASE}?user={driver}&password={PASSWORD}"
-    load = [str(SESSIONS), str(PAUSE), STATEMENT]
+    statement = (f"INSERT INTO orders SELECT now() FROM pg_sleep({work}) RETURNING concat("
+                 f"pg_postmaster_start_time(), current_setting('{GENERATION}', true))")
+    load = [str(SESSIONS), str(PERIOD if work < PERIOD else 0), str(PAUSE), statement]
     if driver == "psycopg":
         return [sys.executable, "-B", str(HERE / "pool_psycopg.py"), url, *load]
     compile_java()
@@ -69,27 +69,29 @@ def count(times: list[float], begin: float, end: float) -> int:
 
 
 def regained(commits: list[float], usual: float, now: float) -> float | None:
-    """When the transactions began that first reached SHARE of the usual rate, and kept it.
+    """When the commits first reached SHARE of the usual rate, and kept it.
 
-    The rate is taken over the length of one transaction, because a longer time would hide how
-    slowly a pool fills.
+    The rate is taken over one PERIOD, because a longer time would hide how slowly a pool fills.
     """
-    needed = math.ceil(SHARE * usual * WORK)
+    needed = math.ceil(SHARE * usual * PERIOD)
     for first, last in zip(commits, commits[needed - 1:]):
-        if (last - first <= WORK and first + WINDOW <= now
+        if (last - first <= PERIOD and first + WINDOW <= now
                 and count(commits, first, first + WINDOW) >= SHARE * usual * WINDOW):
-            return last - WORK
+            return last
     return None
 
 
 class Application:
     """One process. It runs from here until close()."""
 
-    def __init__(self, cluster: Any, driver: str, target: Target, log: pathlib.Path) -> None:
+    def __init__(
+        self, cluster: Any, driver: str, load: str, target: Target, log: pathlib.Path
+    ) -> None:
+        self.work = LOADS[load]
         self.problems = log.with_suffix(".stderr")
         with log.open("w") as out, self.problems.open("w") as err:
             self.process = cluster.net.popen(
-                "client", command(driver, target), env=lab.clean_environment(),
+                "client", command(driver, target, self.work), env=lab.clean_environment(),
                 stdin=subprocess.DEVNULL, stdout=out, stderr=err)
         self.file = log.open("rb")
         self.rest = b""
@@ -100,7 +102,7 @@ class Application:
         self.errors: list[tuple[float, str]] = []
         self.served: set[str] = set()  # The sessions that have committed.
         self.running: dict[str, float] = {}  # Since when each session waits for its answer.
-        self.slow: list[tuple[str, float, float]] = []  # Session, begin and end.
+        self.ended: list[tuple[str, float, float]] = []  # Session, begin and end.
 
     def close(self) -> None:
         self.process.kill()
@@ -120,9 +122,7 @@ class Application:
         if event == "begin":
             self.running[session] = moment
             return
-        begun = self.running.pop(session, moment)
-        if moment - begun > HANG:
-            self.slow.append((session, begun, moment))
+        self.ended.append((session, self.running.pop(session, moment), moment))
         if event == "error":
             bisect.insort(self.errors, (moment, text))
         else:
@@ -131,9 +131,9 @@ class Application:
             bisect.insort(self.old if text == self.first_server else self.new, moment)
 
     def is_busy(self) -> bool:
-        """Has each session committed, and is the pool full enough to keep them all waiting?"""
+        """Has each session committed? They begin when the pool is full."""
         self.read()
-        return len(self.served) == SESSIONS and len(self.running) >= SESSIONS - 1
+        return len(self.served) == SESSIONS
 
     def take_usual(self, now: float) -> None:
         self.read()
@@ -141,26 +141,31 @@ class Application:
         if self.new or self.errors or self.usual == 0:
             raise RuntimeError(f"the application was disturbed before the fault: {self.errors[:1]}")
 
+    def transactions(self, now: float) -> list[tuple[str, float, float]]:
+        return self.ended + [(session, begun, now) for session, begun in self.running.items()]
+
     def hung(self, serves: float, now: float) -> int:
         """How many sessions have waited for an answer for HANG while the next primary served."""
-        waits = self.slow + [(session, begun, now) for session, begun in self.running.items()]
-        return len({session for session, begun, end in waits if end - max(begun, serves) > HANG})
+        return len({session for session, begun, end in self.transactions(now)
+                    if end - max(begun, serves) > HANG})
 
     def judge(self, fault: float, is_planned: bool, serves: float, now: float) -> Result:
         """What it has seen, in seconds after the fault. A moment that has not come is missing."""
         # A planned change prepares while the old primary serves.
         stopped = max(fault, self.old[-1]) if is_planned else fault
-        back = regained(self.new, self.usual, now)
+        regained_at = regained(self.new, self.usual, now)
+        back = None if regained_at is None else regained_at - self.work
         moments = {
             "last commit of the old primary": self.old[-1],
             "first error": self.errors[0][0] if self.errors else None,
             "last error": self.errors[-1][0] if self.errors else None,
-            "first transaction that succeeds begins": self.new[0] - WORK if self.new else None,
+            "first transaction that succeeds begins": self.new[0] - self.work if self.new else None,
             "90 % are back": back,
         }
         found: Result = {
             "usual": self.usual,
             "errors": len(self.errors),
+            "open": sum(begun <= fault < end for _, begun, end in self.transactions(now)),
             "hung": self.hung(serves, now),
             "messages": dict(collections.Counter(text for _, text in self.errors).most_common(3)),
             "moments": {name: at - fault for name, at in moments.items() if at is not None},
