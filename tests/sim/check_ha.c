@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "base/time.h"
+#include "tests/sim/last_copy.h"
 #include "tests/sim/world.h"
 
 #define ROUNDING_US   20           /* Of clocks turned into true time. */
@@ -14,12 +15,6 @@
 #define STOP_US       (SECOND / 4) /* Of an immediate stop, and of the steps before it. */
 
 /* --- After every event --- */
-
-static bool is_quiet_link(const struct world *world, uint32_t a, uint32_t b, uint64_t since_us)
-{
-    return net_reaches(world, a, b) && world->link_bad_us[a][b] < since_us &&
-           world->link_bad_us[b][a] < since_us;
-}
 
 /* Another node: a primary may go on in place under a newer epoch. */
 bool check_has_successor(const struct sim_node *node, uint64_t epoch)
@@ -53,7 +48,7 @@ static void check_beside(struct sim_node *node, const struct sim_node *other)
     /* Without its Raft store it belongs to nobody, and takes nobody's word. */
     const bool hears = sim_is_awake(node) && sim_is_awake(other) && !node->damaged &&
                        node->disturbed_us <= node->woke_us && other->disturbed_us < node->woke_us &&
-                       is_quiet_link(world, node->number, other->number, node->woke_us) &&
+                       net_is_quiet(world, node->number, other->number, node->woke_us) &&
                        world->swarm.loss == 0 && world->storm_us < node->woke_us;
 
     CHECK(
@@ -926,7 +921,8 @@ void check_writable(struct sim_node *node, uint64_t epoch)
             continue;
         }
         if (sim_place(commit.epoch) < given_up_place || commit.rotten ||
-            (commit.bypassed && !was_heard_of(proposal, commit))) {
+            (commit.bypassed && !was_heard_of(proposal, commit)) ||
+            last_copy_excuses(node, commit)) {
             given_up++;
             continue;
         }
@@ -984,7 +980,7 @@ static bool would_answer(
            raft_position_checked(voter->raft) && ha_log_epoch(voter->ha) <= cluster->epoch &&
            voter->grant_seen == cluster->last.grant_index &&
            voter->grant_us + world->swarm.ttl_ms * 1000 <= world->now_us &&
-           (voter == node || is_quiet_link(world, node->number, voter->number, since_us));
+           (voter == node || net_is_quiet(world, node->number, voter->number, since_us));
 }
 
 /* Also while it is stopped as planned, however long that takes. */
@@ -1049,7 +1045,7 @@ static void check_upgraded(struct sim_node *node, uint64_t epoch)
         }
         if (voter != node && voter->up &&
             !(sim_is_awake(voter) && voter->disk_stuck_us == 0 &&
-              is_quiet_link(world, node->number, voter->number, since_us))) {
+              net_is_quiet(world, node->number, voter->number, since_us))) {
             return; /* It may be connected and say nothing: it is waited for. */
         }
         if (config->members[i].kind != RAFT_MEMBER_VOTER) {

@@ -53,6 +53,7 @@ static void run_seed(uint64_t seed)
     coverage->virtual_us += world->now_us;
     coverage->acknowledged += world->acknowledged;
     coverage->lost += world->lost;
+    coverage->runs_with_lost_copies += world->has_lost_copies;
     net_clear(world);
 }
 
@@ -247,6 +248,9 @@ static void show_figures(const struct campaign *campaign)
         "%" PRIu64 " events, %" PRIu64 " faults, %" PRIu64 " commits acknowledged, %" PRIu64
         " lost as far as is allowed\n",
         coverage->events, faults, coverage->acknowledged, coverage->lost);
+    (void)printf(
+        "%" PRIu64 " seeds lose commits to a snapshot and the loss of their other copies\n",
+        coverage->runs_with_lost_copies);
 }
 
 /* Coverage that the processes to come share with this one. */

@@ -240,3 +240,9 @@ void net_clear(struct world *world)
     world->packets = NULL;
     world->packet_space = 0;
 }
+
+bool net_is_quiet(const struct world *world, uint32_t a, uint32_t b, uint64_t since_us)
+{
+    return net_reaches(world, a, b) && world->link_bad_us[a][b] < since_us &&
+           world->link_bad_us[b][a] < since_us;
+}

@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "ha/report/view.h"
 #include "tests/lib/chance.h"
+#include "tests/sim/last_copy.h"
 #include "tests/sim/world.h"
 
 #define LOST_RECORDS_MAX 40
@@ -50,6 +51,7 @@ static void return_to_snapshot(struct sim_node *node, const struct sim_node *suc
     trace(
         node->world, node, "had returned to a snapshot: %llu records are lost, %llu are its own",
         (unsigned long long)lost, (unsigned long long)own);
+    last_copy_note_destroyed(node, fork_lsn - lost * PG_MODEL_RECORD_BYTES);
     pg_model_return_to_snapshot(&node->pg, fork_lsn - lost * PG_MODEL_RECORD_BYTES, own);
     node->snapshot_lsn = 0;
     node->world->has_returned = true;
@@ -74,6 +76,7 @@ void sim_snapshot_watch(struct sim_node *node)
 {
     const struct sim_node *successor;
 
+    last_copy_watch(node);
     if (node->powered) {
         node->snapshot_lsn = 0;
         check_reads(node);
@@ -94,7 +97,9 @@ void sim_snapshot_rebuild_kept(struct world *world)
             node->pg.record.kept_epoch != 0 &&
             node->pg.record.kept_epoch == node->pg.record.marker_epoch) {
             CHECK(node, world->has_returned, "rule 45: it keeps its files without a snapshot");
-            faults_ask_local(node, HA_LOCAL_REINIT);
+            if (last_copy_is_told(node)) {
+                faults_ask_local(node, HA_LOCAL_REINIT);
+            }
         }
     }
 }

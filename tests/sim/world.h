@@ -249,6 +249,7 @@ struct sim_commit {
     bool synchronous; /* No failover may lose it. */
     bool bypassed;    /* The same, but only if the leader has heard that no standby was asked. */
     bool rotten;      /* A disk has lost it, and its high-water mark had not come so far. */
+    uint64_t destroyed_dir_id; /* These files had it, and have returned to a snapshot; 0: none. */
 };
 
 struct sim_node {
@@ -314,10 +315,11 @@ struct sim_node {
 
     struct pg_model pg;
     uint64_t snapshot_lsn; /* It is to return to a snapshot behind this position; 0: it is not. */
-    uint64_t returned_dir_id; /* These files have returned to one, ... */
-    uint64_t returned_epoch;  /* ... and lack WAL on which this epoch began. */
-    uint64_t held_ms;         /* Since when its PgBouncer holds clients back; 0: it does not. */
-    uint64_t held_since_ms;   /* As its daemon counts. */
+    uint64_t returned_dir_id;    /* These files have returned to one, ... */
+    uint64_t returned_epoch;     /* ... and lack WAL on which this epoch began. */
+    struct sim_commit last_copy; /* A primary lacks it, so these files must stay; id 0: none. */
+    uint64_t held_ms;            /* Since when its PgBouncer holds clients back; 0: it does not. */
+    uint64_t held_since_ms;      /* As its daemon counts. */
 
     /* What the checks remember of this node. */
     bool observed;
@@ -389,9 +391,10 @@ struct world {
     struct prng prng;
     uint64_t now_us;
     uint64_t steps;
-    bool calm;           /* No faults any more. */
-    bool has_returned;   /* Some node has returned to a snapshot. */
-    bool stops_in_order; /* Nothing else happens, so no lease may end. */
+    bool calm;            /* No faults any more. */
+    bool has_returned;    /* Some node has returned to a snapshot. */
+    bool has_lost_copies; /* A node has then taken over, and no other copy was within reach. */
+    bool stops_in_order;  /* Nothing else happens, so no lease may end. */
 
     uint32_t node_count;
     struct sim_node nodes[SIM_NODES_MAX];
@@ -531,6 +534,8 @@ void net_send(
 void net_deliver(struct world *world);
 bool net_is_blocked(const struct world *world, uint32_t from, uint32_t to);
 bool net_reaches(const struct world *world, uint32_t from, uint32_t to); /* And back. */
+/* The link has been perfect in both directions since that time. */
+bool net_is_quiet(const struct world *world, uint32_t a, uint32_t b, uint64_t since_us);
 void net_block(struct world *world, uint32_t from, uint32_t to, uint64_t span_us);
 void net_stall(struct world *world, uint32_t from, uint32_t to, uint64_t span_us);
 void net_end_stalls(struct world *world);
@@ -563,7 +568,7 @@ void sim_sync_check_suspicion(struct sim_node *node, uint64_t epoch);
 /* snapshot.c. `primary` may be NULL. Call the second one between events. */
 void sim_snapshot_begin(struct sim_node *primary);
 void sim_snapshot_watch(struct sim_node *node);
-/* An operator runs `reinit` for each node that keeps its files because of a snapshot. */
+/* An operator runs `reinit` for each node that says that it keeps its files after a snapshot. */
 void sim_snapshot_rebuild_kept(struct world *world);
 void sim_snapshot_check_memory(struct sim_node *primary);
 
@@ -679,6 +684,7 @@ struct coverage {
     uint64_t edges[SIM_MACHINES][SIM_STATES_MAX][SIM_STATES_MAX];
     uint64_t acknowledged;
     uint64_t lost;
+    uint64_t runs_with_lost_copies;
 };
 
 extern struct coverage *coverage; /* Of this process. */
