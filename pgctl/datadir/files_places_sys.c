@@ -29,6 +29,7 @@
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
+#include "pgctl/datadir/files_tablespace_sys.h"
 #include "pgctl/format/owned.h"
 
 #define PLACES_MAX       (FILES_TABLESPACES_MAX * 2)
@@ -36,7 +37,8 @@
 
 /* A directory elsewhere in which everything is ours. */
 struct place {
-    bool has_wal; /* Else a tablespace's, such as "/tablespaces/PG_15_202209061". */
+    bool has_wal;   /* Else a tablespace's, such as "/tablespaces/PG_15_202209061". */
+    bool is_unused; /* A tablespace that has no tables. */
     uint64_t inode;
     char path[FILES_PATH_SIZE];
 };
@@ -80,6 +82,7 @@ static enum status add_place(struct places *places, bool has_wal, const char *pa
         return ERR(err, FULL, "the data directory has more than %d tablespaces", PLACES_MAX - 1);
     }
     place->has_wal = has_wal;
+    place->is_unused = false;
     text_copy_cut(place->path, sizeof place->path, path);
     places->count++;
     return STATUS_OK;
@@ -206,7 +209,7 @@ static enum status add_links(
 
 /* --- The list. --- */
 
-/* "wal 1234 /path" or "tablespace 1234 /path" */
+/* "wal 1234 /path", "tablespace 1234 /path" or "unused 1234 /path" */
 static bool parse_place(char *line, struct place *place)
 {
     const char *number = line + strcspn(line, " ");
@@ -218,6 +221,7 @@ static bool parse_place(char *line, struct place *place)
         return false;
     }
     place->has_wal = text_starts_with(line, "wal ");
+    place->is_unused = text_starts_with(line, "unused ");
     text_copy_cut(place->path, sizeof place->path, path);
     return true;
 }
@@ -268,12 +272,29 @@ static enum status read_list(const struct files *files, char **list, struct err 
     return *list != NULL ? STATUS_OK : ERR(err, FULL, "out of memory for an empty list");
 }
 
-static bool is_listed(const char *list, const char *path)
+/* False if the list has no line for this path. */
+static bool find_listed(const char *list, const char *path, struct place *place)
 {
-    char end_of_line[FILES_PATH_SIZE + 2];
+    char line[FILES_PATH_SIZE + 32];
 
-    (void)snprintf(end_of_line, sizeof end_of_line, " %s\n", path);
-    return strstr(list, end_of_line) != NULL;
+    for (const char *at = list; *at != '\0'; at += strspn(at, "\n")) {
+        const size_t length = strcspn(at, "\n");
+
+        (void)snprintf(line, sizeof line, "%.*s", (int)length, at);
+        if (parse_place(line, place) && text_equal(place->path, path)) {
+            return true;
+        }
+        at += length;
+    }
+    return false;
+}
+
+static const char *name_kind(const struct place *place)
+{
+    if (place->has_wal) {
+        return "wal";
+    }
+    return place->is_unused ? "unused" : "tablespace";
 }
 
 static enum status write_list(
@@ -294,9 +315,7 @@ static enum status write_list(
     for (uint32_t i = 0; i < places->count; i++) {
         const struct place *place = &places->items[i];
 
-        text_addf(
-            &out, "%s %" PRIu64 " %s\n", place->has_wal ? "wal" : "tablespace", place->inode,
-            place->path);
+        text_addf(&out, "%s %" PRIu64 " %s\n", name_kind(place), place->inode, place->path);
     }
     ASSERT(!text_overflowed(&out));
     status = file_replace_if_changed(files->places_path, text, out.length, 0600, NULL, err);
@@ -339,6 +358,26 @@ static bool is_below_mount_point(const struct files *files, const char *dir)
     return is_below;
 }
 
+/* PostgreSQL runs without a tablespace that had no tables, so only its volume is waited for. */
+static bool is_lost(const struct absence *absence, const char *folder, const char *dir)
+{
+    struct place listed;
+    uint64_t inode = 0;
+
+    if (absence->list == NULL) {
+        return !file_exists(dir) || is_below_mount_point(absence->files, dir);
+    }
+    if (!find_listed(absence->list, dir, &listed)) {
+        return false;
+    }
+    if (!find_inode(dir, &inode)) {
+        return !listed.is_unused || !file_exists(folder) ||
+               is_below_mount_point(absence->files, folder);
+    }
+    return is_below_mount_point(absence->files, dir) &&
+           !files_tablespace_was_moved(absence->files, dir, inode == listed.inode);
+}
+
 static enum status find_absent(
     const char *path, const char *name, const void *context, struct err *err)
 {
@@ -352,8 +391,7 @@ static enum status find_absent(
         return STATUS_OK;
     }
     status = files_path(dir, target, absence->version_dir, err);
-    if (status == STATUS_OK && (absence->list == NULL || is_listed(absence->list, dir)) &&
-        (!file_exists(dir) || is_below_mount_point(absence->files, dir))) {
+    if (status == STATUS_OK && is_lost(absence, target, dir)) {
         absence->missing->tablespaces |= files_tablespace_bit(name);
         text_copy_cut(absence->missing->folder, FILES_PATH_SIZE, target);
     }
@@ -414,7 +452,9 @@ static enum status sync_new_places(
     enum status status = read_list(files, &list, err);
 
     for (uint32_t i = 0; i < places->count && status == STATUS_OK; i++) {
-        if (!is_listed(list, places->items[i].path)) {
+        struct place listed;
+
+        if (!find_listed(list, places->items[i].path, &listed)) {
             status = file_sync_parent(places->items[i].path, err);
         }
     }
@@ -492,6 +532,11 @@ static enum status keep_places(const struct files *files, struct places *places,
 
     files_act_begin(files);
     status = add_links(files->data_dir, "", places, err);
+    for (uint32_t i = 0; i < places->count; i++) {
+        struct place *place = &places->items[i];
+
+        place->is_unused = !place->has_wal && !files_tablespace_has_tables(place->path);
+    }
     files_act_end(files);
     if (status == STATUS_OK) {
         status = sync_new_places(files, places, err);

@@ -1266,6 +1266,93 @@ static void test_a_segment_below_a_mount_point_is_not_the_wal(void **state)
     assert_lost(world, PG_LOST_NOTHING);
 }
 
+static void put_table(struct world *world, const char *folder, const char *name)
+{
+    char database[TEST_PATH_SIZE];
+    char path[TEST_PATH_SIZE];
+
+    test_path(database, folder, "PG_15_202209061/5");
+    test_ok(file_make_dirs(database, 0700, &world->err), &world->err);
+    give(world, database);
+    test_path(path, database, name);
+    test_ok(file_replace(path, "rows", 4, 0600, &world->err), &world->err);
+}
+
+static void test_a_tablespace_without_tables_may_be_emptied(void **state)
+{
+    struct world *world = *state;
+    char folder[TEST_PATH_SIZE];
+    char path[TEST_PATH_SIZE];
+    struct files_missing missing;
+
+    fill(world);
+    test_path(folder, world->dir, "tablespace");
+    test_path(path, folder, "PG_15_202209061");
+    make_tablespace(world, folder, "pg_tblspc/16400");
+    put_table(world, folder, "t3_16401");
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_ok(file_remove_tree(path, &world->err), &world->err);
+    assert_lost(world, PG_LOST_NOTHING);
+    test_ok(files_find_missing_tablespace(&world->files, 0, &missing, &world->err), &world->err);
+    assert_string_equal(missing.folder, folder); /* That makes the finding. */
+    test_ok(file_remove_tree(folder, &world->err), &world->err);
+    assert_lost(world, PG_LOST_DISK); /* The folder may lie on a volume that comes back. */
+}
+
+/* A clock tick later, a file can be seen to be younger than the shutdown. */
+static void shut_down_in_recovery(struct world *world)
+{
+    static const uint32_t control[2048] = {1, 2, 1300, 202209061, 2};
+    char path[FILES_PATH_SIZE];
+    struct stat shutdown;
+    struct stat later;
+
+    path_of(world, "global/pg_control", path);
+    test_ok(file_replace(path, control, sizeof control, 0600, &world->err), &world->err);
+    give(world, path);
+    assert_int_equal(stat(path, &shutdown), 0);
+    path_of(world, "PG_VERSION", path);
+    do {
+        assert_int_equal(utimensat(AT_FDCWD, path, NULL, 0), 0);
+        assert_int_equal(stat(path, &later), 0);
+    } while (memcmp(&later.st_mtim, &shutdown.st_mtim, sizeof later.st_mtim) == 0);
+}
+
+static void test_a_tablespace_may_move_off_its_volume_while_the_server_is_stopped(void **state)
+{
+    struct world *world = *state;
+    char volume[TEST_PATH_SIZE];
+    char folder[TEST_PATH_SIZE];
+    char from[TEST_PATH_SIZE];
+    char to[TEST_PATH_SIZE];
+    char link[FILES_PATH_SIZE];
+
+    fill(world);
+    test_path(volume, world->dir, "volume");
+    test_path(folder, world->dir, "tablespace");
+    test_path(from, volume, "PG_15_202209061");
+    make_tablespace(world, folder, "pg_tblspc/16400"); /* The volume covers this old copy. */
+    make_tablespace(world, volume, "pg_tblspc/16401");
+    path_of(world, "pg_tblspc/16401", link);
+    assert_int_equal(unlink(link), 0);
+    test_path(to, folder, "PG_15_202209061");
+    put_table(world, volume, "16402");
+    if (mount(volume, folder, NULL, MS_BIND, NULL) == -1) {
+        skip(); /* Only root may. */
+    }
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    shut_down_in_recovery(world);
+    assert_int_equal(umount(folder), 0);
+    give(world, to);
+    assert_lost(world, PG_LOST_DISK);
+
+    assert_int_equal(rename(from, to), 0);
+    assert_lost(world, PG_LOST_NOTHING);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    put_control(world, "global/pg_control", 8192); /* The server has started. */
+    assert_lost(world, PG_LOST_NOTHING);
+}
+
 /* PostgreSQL would start, and serve the tables of the tablespace without their rows. */
 static void test_a_tablespace_that_is_not_mounted_is_missed(void **state)
 {
@@ -1280,6 +1367,7 @@ static void test_a_tablespace_that_is_not_mounted_is_missed(void **state)
     test_path(folder, world->dir, "tablespace");
     test_path(mounted, world->dir, "mounted");
     make_tablespace(world, folder, "pg_tblspc/16400");
+    put_table(world, folder, "16401");
     test_path(path, folder, "PG_15_202209061");
     assert_int_equal(rename(path, mounted), 0);
     assert_lost(world, PG_LOST_NOTHING); /* It was never seen: WAL may make it. */
@@ -1765,6 +1853,7 @@ static void test_files_that_a_running_server_has_lost_are_found(void **state)
     fill(world);
     test_path(folder, world->dir, "tablespace");
     make_tablespace(world, folder, "pg_tblspc/16400");
+    put_table(world, folder, "16401");
     assert_non_null(getcwd(before, sizeof before));
     assert_int_equal(chdir(world->files.data_dir), 0);
     for (size_t i = 0; i < ARRAY_SIZE(needed); i++) {
@@ -2109,6 +2198,8 @@ int main(void)
         TEST(test_a_data_directory_behind_a_link_is_one_like_any_other),
         TEST(test_a_shared_tablespace_folder_loses_only_what_is_of_this_server),
         TEST(test_a_tablespace_that_is_not_mounted_is_missed),
+        TEST(test_a_tablespace_without_tables_may_be_emptied),
+        TEST(test_a_tablespace_may_move_off_its_volume_while_the_server_is_stopped),
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
         TEST(test_a_volume_of_fstab_has_to_be_mounted),
         TEST(test_a_database_with_a_control_file_of_another_is_marked),
