@@ -248,13 +248,14 @@ static void test_a_start_that_fails_is_followed_by_one_with_the_settings_of_befo
     log_text[0] = '\0';
     configure(
         a, "{\"postgresql\": {\"parameters\": {\"logging_collector\": \"on\","
-           " \"log_filename\": \"/nowhere/at/all\"}}}");
+           " \"log_filename\": \"/nowhere/at/all\", \"timezone\": \"Asia/Tokyo\"}}}");
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
     assert_int_equal(count_in_log("PostgreSQL did not start with the new settings"), 1);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     assert_false(file_has(a, "postgresql.conf", "/nowhere/at/all"));
     WAIT_FOR(a, a->facts.sql_ok);
     assert_sql(a, "SHOW logging_collector", "off");
+    assert_sql(a, "SHOW timezone", "Asia/Tokyo");
     assert_non_null(strstr(found_of(&a->facts.findings, TOPIC_PARAMETERS), "settings_taken_back"));
     local_ask_reload(a->local); /* What was missing may be there by now. */
     reload_settings(a);

@@ -22,6 +22,7 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "conf/at_start.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_left_sys.h"
 #include "pgctl/datadir/files_trial_sys.h"
@@ -99,7 +100,18 @@ static bool refuse_name(struct check_refused *refused, const char *name)
     return true;
 }
 
-bool check_go_back(struct local *local, char **live)
+static bool may_be_at_fault(const struct pgparam *param, const char *why)
+{
+    char name[PG_NAME_SIZE];
+    char bytes[CHECK_VALUE_SIZE + PG_NAME_SIZE];
+    struct text line;
+
+    text_init(&line, bytes, sizeof bytes);
+    settings_add(&line, param->name, param->value);
+    return at_start_can_fail(param->name) || trial_blame(bytes, why, name);
+}
+
+bool check_go_back(struct local *local, char **live, const char *why)
 {
     struct pgparams *pgparams = calloc(1, sizeof *pgparams);
     const struct check_refused *now = &local->refused;
@@ -118,7 +130,8 @@ bool check_go_back(struct local *local, char **live)
         struct text text;
 
         text_init(&text, value, sizeof value);
-        if (!settings_get(*live, param->name, &text) || !text_equal(value, param->value)) {
+        if ((!settings_get(*live, param->name, &text) || !text_equal(value, param->value)) &&
+            may_be_at_fault(param, why)) {
             differs = refuse_name(&next, param->name) || differs;
         }
     }

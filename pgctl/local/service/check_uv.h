@@ -45,10 +45,11 @@ void check_start(struct local *local);
 bool check_holds_up(struct local *local, local_step *next);
 
 /*
- * Refuses all values that differ from those of `live`, the text of an older postgresql.conf. If the
- * function keeps this text, `live` becomes NULL. False if no value differs.
+ * Refuses the values that differ from those of `live`, the text of an older postgresql.conf, and
+ * that can explain a start which has failed for `why`. If the function keeps this text, `live`
+ * becomes NULL. False if there is no such value.
  */
-bool check_go_back(struct local *local, char **live);
+bool check_go_back(struct local *local, char **live, const char *why);
 
 /*
  * Finds out whether the server of this node, which has ended, could not listen at its addresses.
