@@ -730,6 +730,9 @@ bool request_is_due(const struct ha *ha);
 bool request_is_late(const struct ha *ha);
 /* False if the request names another candidate or site than this node's. It may be NULL. */
 bool request_allows(const struct ha *ha, const struct cluster_request *request, uint64_t node);
+/* True if each node that a switchover allows has long to replay, and another one is ready. A
+ * primary whose daemon leaves cannot wait for that replay, so its clients would. */
+bool request_is_slower_than_others(const struct ha *ha, enum choose_moment moment);
 /*
  * The node that an operator has named in a failover; 0: none. We follow the operator: the node may
  * lack much WAL and may be tagged nofailover. A switchover is different, because people use it to

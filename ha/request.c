@@ -89,6 +89,35 @@ bool request_allows(const struct ha *ha, const struct cluster_request *request, 
             (request->site[0] == '\0' || text_equal(request->site, ha_site(ha, node))));
 }
 
+bool request_is_slower_than_others(const struct ha *ha, enum choose_moment moment)
+{
+    const struct cluster_request *request = &ha->cluster.request;
+    struct choose_input input;
+    bool allows_slow = false;
+    bool other_is_ready = false;
+
+    if (request->kind != CLUSTER_REQUEST_SWITCHOVER) {
+        return false;
+    }
+    candidates_find(ha, moment, &input);
+    for (uint32_t i = 0; i < input.count; i++) {
+        const struct choose_candidate *candidate = &input.candidates[i];
+        const enum choose_why_not why_not = choose_judge(&input, candidate);
+
+        if (why_not != CHOOSE_ELIGIBLE && why_not != CHOOSE_INCOMPLETE) {
+            continue;
+        }
+        if (!request_allows(ha, request, candidate->node)) {
+            other_is_ready = other_is_ready || !candidate->replays_long;
+        } else if (candidate->replays_long) {
+            allows_slow = true;
+        } else {
+            return false;
+        }
+    }
+    return allows_slow && other_is_ready;
+}
+
 uint64_t request_named(const struct ha *ha)
 {
     const struct cluster_request *request = &ha->cluster.request;

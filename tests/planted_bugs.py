@@ -206,7 +206,7 @@ MUTANTS: list[tuple[str, ...]] = [
     ("switchover-no-login", "the primary does not try whether it could follow the candidate",
      "ha/member/planned.c", "upstream_set_server(&action.upstream, next);", ""),
     ("restart-logs-in", "a restart depends on the candidate of a switchover that waits",
-     "ha/member/planned.c", "asked = request_may_begin(ha) ?", "asked = request_is_due(ha) ?"),
+     "ha/member/planned.c", "        request_may_begin(ha) &&", "        request_is_due(ha) &&"),
     ("prepared-any", "the leader hands over to a node that was not prepared",
      "ha/leader/watch_primary.c",
      "if (prepared.to != 0 &&", "if (false &&"),

@@ -218,7 +218,9 @@ static void after_planned_stop(
     struct ha *ha, const struct ha_status *old, const struct ha_stopped *stopped)
 {
     const uint64_t since_ms = time_since(ha->now_ms, ha->leader.handover_ms);
-    const struct cluster_request *asked_for = request_is_due(ha) ? &ha->cluster.request : NULL;
+    const bool follows_request =
+        request_is_due(ha) && !(old->leaving && request_is_slower_than_others(ha, CHOOSE_STOPPED));
+    const struct cluster_request *asked_for = follows_request ? &ha->cluster.request : NULL;
     const struct cluster_request prepared = {.to = old->successor};
     const enum choose_why_not why_not = judge_again(ha);
     const bool may_stay = why_not == CHOOSE_ELIGIBLE;

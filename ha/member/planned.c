@@ -43,7 +43,10 @@ static bool request_may_begin(const struct ha *ha)
  * NULL: there is none, or this server goes on. */
 static const struct cluster_member *find_successor(const struct ha *ha)
 {
-    const struct cluster_request *asked = request_may_begin(ha) ? &ha->cluster.request : NULL;
+    const bool follows_request =
+        request_may_begin(ha) &&
+        !(ha->leaving && request_is_slower_than_others(ha, CHOOSE_SERVING));
+    const struct cluster_request *asked = follows_request ? &ha->cluster.request : NULL;
     struct choose_input input;
 
     if (ha_is_changing_kind(ha) || !(asked != NULL || ha->leaving)) {

@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "base/text.h"
 #include "ha/ha_impl.h"
 #include "tests/lib/ha_lab.h"
 
@@ -55,6 +56,30 @@ static uint64_t serves_within(uint64_t span_ms)
 static void assert_one_grant_since_the_first(void)
 {
     assert_int_equal(lab_cluster(lab)->epoch, 2);
+}
+
+/* --- A planned stop --- */
+
+static bool another_serves(const struct lab *any)
+{
+    return lab_somebody_serves(any) && lab_primary(any) != PRIMARY;
+}
+
+static void test_a_stop_in_a_switchover_to_a_slow_replica_takes_one_that_is_ready(void **state)
+{
+    (void)state;
+    for (uint64_t n3_s = 0; n3_s <= 40; n3_s += 40) {
+        start(HA_SYNC_QUORUM, NO_LIMIT, 44, n3_s);
+        pg_of(PRIMARY)->prepare_ms = 2000;
+        lab_switchover(lab, PRIMARY, PRIMARY, 2, 1);
+        lab_run(lab, 500);
+        text_copy_cut(
+            pg_of(PRIMARY)->facts.preparing, sizeof pg_of(PRIMARY)->facts.preparing, "the replay");
+        lab_run(lab, 100);
+        lab_stop(lab, "1");
+        lab_until(lab, another_serves, 60000);
+        assert_int_equal(lab_primary(lab), n3_s == 0 ? 3 : 2);
+    }
 }
 
 /* --- After a crash --- */
@@ -273,6 +298,7 @@ static void test_the_forecast_tells_how_long_the_successor_would_replay(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_stop_in_a_switchover_to_a_slow_replica_takes_one_that_is_ready),
         cmocka_unit_test(test_the_primary_starts_in_place_if_the_replicas_would_replay_longer),
         cmocka_unit_test(test_a_replica_takes_over_if_the_recovery_would_take_longer),
         cmocka_unit_test(test_one_replica_that_is_ready_is_enough),
