@@ -459,6 +459,7 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     }
     put_if(item, "pending_restart", status->pending_restart);
     put_object_text(item, "pending_restart_reason", status->pending_restart_reason);
+    put_if(item, "reloading", member->fresh && status->reloading);
     put_scheduled_restart(item, member);
     put_object_text(item, "tags", status->tags);
     put_altered(item, status->clients.altered);

@@ -134,6 +134,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->guard_rings = facts->guard_rings;
     status->server_version = facts->server_version;
     status->pending_restart = facts->pending_restart;
+    status->reloading = ha->action.kind == PG_ACTION_RELOAD;
     text_copy_cut(
         status->pending_restart_reason, sizeof status->pending_restart_reason,
         facts->pending_restart_reason);

@@ -1,8 +1,11 @@
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock_sys.h"
+#include "base/name.h"
 #include "base/prng.h"
+#include "base/time.h"
 #include "cli/act/restart.h"
 #include "cli/act/switchover.h"
 #include "cli/each.h"
@@ -14,10 +17,12 @@
 #include "cli/rolling.h"
 #include "cli/schedule.h"
 #include "cli/told.h"
+#include "conf/at_start.h"
 
 #define QUESTION_SIZE 2048
 #define LOOK_MS       1000
 #define QUIET_LOOKS   2
+#define RELOAD_MS     60000 /* A daemon first tries new parameters, and much memory takes long. */
 #define UPDATE_MS     30000 /* A daemon finds out in this time that its replica needs a restart. */
 
 /* Members that need no restart are left out now; a scheduled one looks again when it is due. */
@@ -144,6 +149,42 @@ static int ask_time(struct restart *restart)
                : schedule_ask("restart", restart->scheduled_at);
 }
 
+/* The limit that the primary is to lower, and that its replicas cannot lower before; NULL: none. */
+static const char *find_lowered_limit(const struct node *leader)
+{
+    const struct node *reasons = tree_child(leader, "pending_restart_reason");
+
+    if (reasons == NULL || reasons->kind != NODE_MAP || member_has_role(leader, "standby-leader")) {
+        return NULL;
+    }
+    for (const struct node *at = reasons->first; at != NULL; at = at->next) {
+        const long before = strtol(member_field(at, "old_value"), NULL, 10);
+        const long wanted = strtol(member_field(at, "new_value"), NULL, 10);
+
+        if (at_start_follows_primary(at->key) && wanted < before) {
+            return at->key;
+        }
+    }
+    return NULL;
+}
+
+static int check_switchover_helps(const struct restart *restart, const struct selection *selection)
+{
+    for (uint32_t i = 0; i < selection->count && restart->pending && restart->switches_over; i++) {
+        const struct node *member = selection->members[i];
+        const char *limit = member_is_leader(member) ? find_lowered_limit(member) : NULL;
+
+        if (limit != NULL) {
+            return ctl_error(
+                "replicas can take a lower %s only after their primary, so a switchover does not "
+                "help, and nothing was restarted; run `" CTL_NAME
+                " restart --pending` without --switchover",
+                limit);
+        }
+    }
+    return CTL_OK;
+}
+
 /* In the order in which users know the questions. The selection may be empty afterwards. */
 static int prepare(struct restart *restart, const struct node *cluster, struct selection *selection)
 {
@@ -157,6 +198,9 @@ static int prepare(struct restart *restart, const struct node *cluster, struct s
     narrow(restart, selection);
     if (selection->count == 0) {
         return CTL_OK;
+    }
+    if (check_switchover_helps(restart, selection) != CTL_OK) {
+        return CTL_FAILED;
     }
     warn_of_operation(cluster, selection);
     for (uint32_t i = 0; i < selection->count && !restart->force; i++) {
@@ -257,14 +301,14 @@ static int send_restart(
                                             : rolling_send(ctl, selection, &call);
 }
 
-static uint32_t count_pending(const struct node *cluster)
+static uint32_t count_with(const struct node *cluster, const char *flag)
 {
     const struct node *members = tree_child(cluster, "members");
     uint32_t count = 0;
 
     for (const struct node *at = members == NULL ? NULL : members->first; at != NULL;
          at = at->next) {
-        count += member_flag(at, "pending_restart");
+        count += member_flag(at, flag);
     }
     return count;
 }
@@ -274,7 +318,8 @@ static uint32_t count_pending(const struct node *cluster)
 static int wait_for_pending(struct ctl *ctl, struct node **cluster)
 {
     struct await await = await_begin(NULL, AWAIT_FOR_EVER, LOOK_MS);
-    uint32_t most = count_pending(*cluster);
+    const uint64_t begun_ms = clock_boot_ms();
+    uint32_t most = count_with(*cluster, "pending_restart");
 
     for (uint32_t quiet = 0; quiet < QUIET_LOOKS; quiet++) {
         struct err err;
@@ -285,10 +330,20 @@ static int wait_for_pending(struct ctl *ctl, struct node **cluster)
         if (ctl_get(ctl, "/cluster", cluster, NULL, &err) != STATUS_OK) {
             return ctl_fail(&err);
         }
-        if (count_pending(*cluster) > most) {
-            most = count_pending(*cluster);
+        if (count_with(*cluster, "pending_restart") > most) {
+            most = count_with(*cluster, "pending_restart");
             quiet = 0;
         }
+        if (count_with(*cluster, "reloading") == 0) {
+            continue;
+        }
+        if (time_since(clock_boot_ms(), begun_ms) >= RELOAD_MS) {
+            (void)printf("Warning: a member is still reloading its settings, and may need a "
+                         "restart afterwards; `" CTL_NAME " list` will show that\n");
+            break;
+        }
+        await_tell(&await, "Waiting for members that reload their settings");
+        quiet = 0;
     }
     return CTL_OK;
 }

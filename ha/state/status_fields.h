@@ -112,6 +112,7 @@
     E(AT_ONCE, "state", state, HA_STATE_SUSPENDED, HA_STATE_UNKNOWN)                      \
     E(AT_ONCE, "role", role, HA_ROLE_STANDBY_LEADER, HA_ROLE_UNKNOWN)                     \
     X(AT_ONCE, BOOL, "pending", pending_restart)                                          \
+    X(LATER, BOOL, "reloading", reloading)                                                \
     X(AT_ONCE, BOOL, "leaving", leaving)                                                  \
     X(AT_ONCE, BOOL, "awaits_release", awaits_release)                                    \
     X(AT_ONCE, BOOL, "lingers", lingers)                                                  \

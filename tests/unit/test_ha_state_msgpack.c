@@ -339,6 +339,7 @@ static void some_status(struct ha_status *status)
     status->state = prng_chance(&prng, 50) ? HA_STATE_CRASHED : (enum ha_member_state)below(7);
     status->role = (enum ha_member_role)below(HA_ROLE_STANDBY_LEADER + 1);
     status->pending_restart = some_bool();
+    status->reloading = some_bool();
     status->leaving = some_bool();
     status->lingers = some_bool();
     status->log_index = some_u64();

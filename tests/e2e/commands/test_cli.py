@@ -917,6 +917,26 @@ def test_restart_waits_for_members_that_learn_late_that_it_is_pending(cluster):
     assert cluster.changes == ["n3 /restart"]
 
 
+def test_restart_waits_for_members_that_still_reload(cluster):
+    cluster.answer_all("POST /restart", 200, "restarted successfully")
+    early = json.loads(json.dumps(cluster.view))
+    early["members"][2]["reloading"] = True
+    cluster.view["members"][2]["pending_restart"] = True
+    cluster["n2"].answers["GET /cluster"] = [*[(200, early)] * 4, (200, cluster.view)]
+    well(cluster.ctl("restart", "demo", "--pending", "--force"))
+    assert cluster.changes == ["n3 /restart"]
+
+
+def test_restart_with_a_switchover_says_first_that_it_cannot_lower_a_limit(cluster):
+    for member in cluster.view["members"]:
+        member["pending_restart"] = True
+        member["pending_restart_reason"] = {
+            "max_connections": {"old_value": "100", "new_value": "90"}}
+    refused(cluster.ctl("restart", "demo", "--pending", "--switchover", "--force"),
+            "a lower max_connections", "without --switchover")
+    assert cluster.changes == []
+
+
 def test_restart_stops_at_the_first_failure_and_says_what_is_left(cluster):
     cluster["n2"].answers["POST /restart"] = (503, "restart failed")
     refused(cluster.ctl("restart", "demo", "--force"),
