@@ -410,6 +410,7 @@ static int tune(void *argument)
             return tuner_give_watchdog(ctl);
         }
     }
+    survey.is_new = !job->choice.from_server;
     return tuner_apply(ctl, &survey, true) == CTL_OK ? tuner_give_watchdog(ctl) : CTL_FAILED;
 }
 

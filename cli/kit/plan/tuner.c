@@ -119,31 +119,39 @@ static int print_present(void *argument)
     return 0;
 }
 
+static void tell_present(struct ctl *ctl, struct present *present)
+{
+    char bytes[2048];
+    struct text lines;
+    const struct run ask = {
+        .work = print_present,
+        .argument = present,
+        .output = &lines,
+        .limit_ms = CTL_QUERY_MS,
+        .user = node_text(tree_get(present->postgresql, "data_dir"))};
+    const char *why = "this machine has no PostgreSQL of the cluster";
+    struct err err;
+
+    text_init(&lines, bytes, sizeof bytes);
+    if (ask.user != NULL) {
+        if (run_process(&ask, &err) == 0) {
+            text_addf(&ctl->text, "So far, PostgreSQL on this node has:\n\n%s\n", bytes);
+            return;
+        }
+        why = lines.length > 0 ? bytes : err.text;
+    }
+    text_addf(&ctl->text, "The present values are not shown: %s.\n", why);
+}
+
 static void tell_parameters(struct ctl *ctl, const struct survey *survey, struct tuning_size size)
 {
     const struct node *given = tree_get(survey->config, "postgresql.parameters");
     const struct node *own = tree_get(ctl->settings.postgresql, "parameters");
     struct present present = {ctl->settings.postgresql, tuning_compute(size, given)};
-    char bytes[2048];
-    struct text lines;
-    const struct run ask = {
-        .work = print_present,
-        .argument = &present,
-        .output = &lines,
-        .limit_ms = CTL_QUERY_MS,
-        .user = node_text(tree_get(present.postgresql, "data_dir"))};
     char memory[TUNING_VALUE_SIZE];
-    struct err err;
 
-    text_init(&lines, bytes, sizeof bytes);
-    if (ask.user != NULL && run_process(&ask, &err) == 0) {
-        text_addf(&ctl->text, "So far, PostgreSQL on this node has:\n\n%s\n", bytes);
-    } else {
-        text_addf(
-            &ctl->text, "The present values are not shown: %s.\n",
-            ask.user == NULL   ? "this machine has no PostgreSQL of the cluster"
-            : lines.length > 0 ? bytes
-                               : err.text);
+    if (!survey->is_new) {
+        tell_present(ctl, &present);
     }
     tuning_print_bytes(survey->size.memory_bytes, memory);
     text_addf(

@@ -13,6 +13,7 @@ struct survey {
     struct node *config;
     struct tuning_size size; /* The lowest values of all members. */
     const char *smallest;    /* The member with the least memory. */
+    bool is_new;             /* `setup` has just made the cluster, whose servers may not run yet. */
 };
 
 /* Asks each member for the size of its machine. `scope` is as for ctl_cluster(). */

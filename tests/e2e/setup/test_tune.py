@@ -1,5 +1,6 @@
 """`setup --tune` and `tune`: machines of different sizes, and their watchdogs."""
 
+import re
 import shutil
 
 import pytest
@@ -102,6 +103,13 @@ def test_setup_tunes_for_the_smallest_node_and_says_why(cluster):
     ctl(machines["n1"], "restart", "ha", "--force", "n1")
     wait_for(lambda: show(machines["n1"], "shared_buffers") == "256MB", "smaller buffers")
     wait_until_whole(machines["n1"], 3)
+
+
+def test_setup_prints_no_error(cluster):
+    _, said, joined = cluster
+    errors = re.findall(r".*(?:error|warning|fail|could not|not shown|no such|refused).*",
+                        said + joined, re.IGNORECASE)
+    assert errors == []
 
 
 def test_a_smaller_node_that_joins_later_starts_with_less_and_lowers_nobody(grown):
