@@ -456,7 +456,7 @@ install:
 
 # Make a Debian package, build/deb/pgbaton_VERSION_ARCH.deb; for arm64: make deb DEB_ARCH=arm64
 deb:
-	@$(call install_packages,build deb)
+	@$(call install_packages,build deb site)
 	@debian/build.sh
 
 # Make an rpm package, build/rpm/pgbaton-VERSION.ARCH.rpm.
