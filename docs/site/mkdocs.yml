@@ -43,6 +43,7 @@ nav:
           - docs/membership.md
           - docs/larger-disk.md
           - docs/tuning.md
+          - docs/extensions.md
           - docs/upgrades.md
           - docs/major-upgrade.md
           - docs/checksums.md
@@ -52,6 +53,7 @@ nav:
           - docs/floating-address.md
           - docs/haproxy.md
           - docs/pgbouncer.md
+          - docs/read-replicas.md
           - docs/callbacks.md
           - docs/replication.md
           - docs/logical-slots.md

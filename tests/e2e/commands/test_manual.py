@@ -25,6 +25,8 @@ ELSEWHERE = {
         "test_one_table.py",
     r"sudo pgbatonctl (promote|demote)-cluster": "test_standby_cluster.py",
     r"sudo pgbatonctl invite-cluster": "test_standby_of.py",
+    r"sudo pgbatonctl (edit-config .*pgaudit|restart ha --pending --switch)":
+        "test_read_replicas.py",
     r"sudo pgbatonctl admit": "test_other_network.py",
     r"sudo pgbatonctl ok-to-stop": "test_ok_to_stop.py",
     r"rm -f standby.signal|.*/pg_ctl start -D \. ": "test_from_server.py",

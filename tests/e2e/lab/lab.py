@@ -924,11 +924,12 @@ class Lab:
             yield
 
     @contextlib.contextmanager
-    def haproxy(self, primary_check="/primary"):
+    def haproxy(self, primary_check="/primary", replica_check="/replica"):
         """HAProxy on the client, with the shipped settings, until the end of the block."""
         text = (ROOT / "conf/haproxy.cfg").read_text()
         text = re.sub(r"10\.0\.0\.(?=\d+:)", net.SUBNET, text)
         text = text.replace("OPTIONS /primary", f"OPTIONS {primary_check}")
+        text = text.replace("OPTIONS /replica", f"OPTIONS {replica_check}")
         text = re.sub(r" *server n3 .*\n", self._servers_from_the_third_on, text)
         settings = self.dir / "haproxy.cfg"
         settings.write_text(text)
