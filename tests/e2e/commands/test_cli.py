@@ -922,7 +922,9 @@ def test_restart_waits_for_members_that_still_reload(cluster):
     early = json.loads(json.dumps(cluster.view))
     early["members"][2]["reloading"] = True
     cluster.view["members"][2]["pending_restart"] = True
-    cluster["n2"].answers["GET /cluster"] = [*[(200, early)] * 4, (200, cluster.view)]
+    answers = [*[(200, early)] * 5, (200, cluster.view)]
+    for node in cluster.nodes.values():
+        node.answers["GET /cluster"] = answers
     well(cluster.ctl("restart", "demo", "--pending", "--force"))
     assert cluster.changes == ["n3 /restart"]
 
