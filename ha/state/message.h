@@ -247,11 +247,10 @@ struct ha_status {
     enum ha_member_state state;
     enum ha_member_role role;
     bool pending_restart;
-    bool reloading; /* New settings are on their way to PostgreSQL, so a restart may become pending.
-                     */
-    bool leaving;   /* The daemon is being stopped. */
-    bool stopping;  /* I am the primary, and a planned stop is prepared or in progress. */
-    bool has_pooler;              /* There is a PgBouncer beside me. */
+    bool reloading;  /* New settings are on their way to PostgreSQL. */
+    bool leaving;    /* The daemon is being stopped. */
+    bool stopping;   /* I am the primary, and a planned stop is prepared or in progress. */
+    bool has_pooler; /* There is a PgBouncer beside me. */
     char preparing[PG_TEXT_SIZE]; /* As in struct pg_facts. */
     uint64_t successor;           /* I have prepared this node for my stop; 0: none. */
     uint64_t patient_request;     /* My caller waits for the whole preparation of this one. */

@@ -399,7 +399,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 26
 #define CLUSTER_PADDING 1022
-#define MESSAGE_PADDING 152
+#define MESSAGE_PADDING 159
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
