@@ -458,6 +458,27 @@ static bool is_in_outage(const struct ha *ha)
                                       time_since(ha->now_ms, ha->suspension.thawed_ms) < SILENT_MS);
 }
 
+/* A daemon was just replaced, here or on a standby that commits wait for. The stream goes on
+ * meanwhile, so a status that is still missing or empty says nothing against that standby. */
+static bool awaits_first_word(const struct ha *ha)
+{
+    const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
+
+    for (uint32_t i = 0; newest != NULL && i < newest->count; i++) {
+        const uint64_t node = newest->standbys[i].node;
+        const struct ha_status *status = ha_known_status(ha, node);
+
+        if (status == NULL && time_since(ha->now_ms, ha->start_ms) < SILENT_MS) {
+            return true;
+        }
+        if (status != NULL && status->data == PG_DATA_UNKNOWN &&
+            time_since(ha->now_ms, ha_streamed_ms(ha, node)) < LOST_MS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void sync_tick(struct ha *ha)
 {
     static const struct cluster_sync nobody = {.wanted = 0};
@@ -468,7 +489,7 @@ void sync_tick(struct ha *ha)
     ASSERT(ha->raft.leader);
     note_streams(ha);
     note_trailing(ha);
-    if (!serves_here(ha) || is_in_outage(ha)) {
+    if (!serves_here(ha) || is_in_outage(ha) || awaits_first_word(ha)) {
         return;
     }
     choose(ha, cluster->last.node, true, &command.sync);

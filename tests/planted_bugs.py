@@ -1299,8 +1299,8 @@ MUTANTS: list[tuple[str, ...]] = [
      "ha/leader/next_primary.c", "return status->suspension.state == HA_SUSPENSION_FROZEN;",
      "return status == NULL;"),
     ("suspension-standbys", "after an outage commits wait for no standby", "ha/sync.c",
-     "if (!serves_here(ha) || is_in_outage(ha)) {",
-     "if (!serves_here(ha) || (is_in_outage(ha) && false)) {"),
+     "if (!serves_here(ha) || is_in_outage(ha) ||",
+     "if (!serves_here(ha) || (is_in_outage(ha) && false) ||"),
     # Slow disks.
     ("slow-vote", "the time-out of a vote ignores what a write takes", "raft/election.c",
      "(plain_ms + 2 * raft->write_ms) << raft->backoff", "plain_ms << raft->backoff"),

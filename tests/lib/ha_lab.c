@@ -930,7 +930,8 @@ static void deliver(struct lab *lab)
     for (uint32_t i = 0; i < count; i++) {
         struct lab_node *node = lab_node(lab, arriving[i].to);
 
-        if (reaches(lab, arriving[i].from, node->id) && !node->deaf) {
+        if (reaches(lab, arriving[i].from, node->id) && !node->deaf &&
+            !(node->misses_statuses && arriving[i].kind == HA_MESSAGE_STATUS)) {
             feed(lab, node, (struct ha_event){.kind = HA_EVENT_MESSAGE, .message = &arriving[i]});
         }
     }

@@ -109,11 +109,12 @@ struct lab_pg {
 };
 
 struct lab_node {
-    uint64_t id;     /* From 1. */
-    bool up;         /* The daemon runs. */
-    bool cut;        /* No message gets in or out. */
-    bool deaf;       /* No message gets in; so it cannot lead. */
-    uint32_t parted; /* Bits of nodes. No message goes to them or comes from them. */
+    uint64_t id;          /* From 1. */
+    bool up;              /* The daemon runs. */
+    bool cut;             /* No message gets in or out. */
+    bool misses_statuses; /* All other messages get in. */
+    bool deaf;            /* No message gets in; so it cannot lead. */
+    uint32_t parted;      /* Bits of nodes. No message goes to them or comes from them. */
     uint64_t start_count;
     void *memory;
     struct ha *ha;

@@ -70,6 +70,41 @@ static bool one_rule_is_left(const struct lab *any)
     return lab_cluster(any)->sync_count == 1;
 }
 
+static void test_a_new_daemon_of_the_primary_waits_for_the_first_statuses(void **state)
+{
+    uint32_t changes;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    changes = lab_count(lab, COMMAND_SYNC_BESIDE);
+    lab_daemon_dies(lab, 1);
+    lab_node(lab, 1)->misses_statuses = true;
+    lab_daemon_starts(lab, 1);
+    lab_run(lab, 900);
+    assert_int_equal(lab->leader, 1);
+    lab_node(lab, 1)->misses_statuses = false;
+    lab_run(lab, 2 * TTL_MS);
+    assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
+}
+
+static void test_a_new_daemon_of_a_standby_has_time_to_look_at_its_data(void **state)
+{
+    struct pg_facts *facts;
+    uint32_t changes;
+
+    (void)state;
+    running(3, HA_SYNC_QUORUM, false);
+    changes = lab_count(lab, COMMAND_SYNC_BESIDE);
+    facts = &lab_node(lab, 2)->pg.facts;
+    lab_daemon_dies(lab, 2);
+    facts->data = PG_DATA_UNKNOWN;
+    lab_daemon_starts(lab, 2);
+    lab_run(lab, 300);
+    facts->data = PG_DATA_VALID;
+    lab_run(lab, 2 * TTL_MS);
+    assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
+}
+
 static void test_the_mode_says_for_whom_commits_wait(void **state)
 {
     static const struct {
@@ -2270,6 +2305,8 @@ static void test_a_demotion_that_has_not_begun_does_not_replace_the_proof(void *
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(test_a_new_daemon_of_the_primary_waits_for_the_first_statuses),
+        TEST(test_a_new_daemon_of_a_standby_has_time_to_look_at_its_data),
         TEST(test_the_mode_says_for_whom_commits_wait),
         TEST(test_commits_wait_for_nobody_who_is_not_there),
         TEST(test_a_learner_that_says_nothing_does_not_matter),
