@@ -190,10 +190,10 @@ ROW(RESTORE_KEEPS_DATA, RESTORE, NOTE, 0,
     "when nobody needs them, run " CTL("restore --done") " there")
 ROW(BACKUP_TEST_FAILED, RESTORE, WARNING, 0,
     "its restore test of {time} has failed, because {cause}" PRIVATE("{error}"),
-    "see " CTL("check --details") ", repair that, and run " CTL("backup test") " again")
+    "see " CTL("check --details") " there, repair that, and run " CTL("backup test") " again")
 ROW(BACKUP_TEST_REFUSED, RESTORE, NOTE, 0,
     "its restore test of {time} has no result, because {cause}" PRIVATE("{error}"),
-    "see " CTL("check --details") ", and run " CTL("backup test") " again")
+    "see " CTL("check --details") " there, and run " CTL("backup test") " again")
 ROW(BACKUP_TEST_UNREADABLE, RESTORE, NOTE, 0,
     "the result of its last restore test cannot be read" PRIVATE("{error}"),
     "run " CTL("backup test") " there again")
