@@ -1,8 +1,8 @@
 """How long an application with the defaults of its driver, pool and kernel is out after a fault.
 
-A call that chooses nothing but --runs or --cap writes the tables of docs/performance.md.
-Each result goes to build/bench/application.json as it is found, and the logs and the timeline of
-its run to build/bench/application-logs.
+A call that names no systems, faults, ways, loads or drivers writes the tables of
+docs/performance.md. Each result goes to build/bench/application.json as it is found, and the logs
+and the timeline of its run to build/bench/application-logs.
 """
 
 import argparse
@@ -32,7 +32,7 @@ import pools
 import production
 import scenarios
 import systems
-from application_cases import FAULTS, FLOOR, OVERHEAD, PUBLISHED, Case
+from application_cases import FAULTS, FLOOR, HEADLINE, OVERHEAD, PUBLISHED, Case
 from deployments import WAYS, Deployment
 from pools import DRIVERS, LOADS, Result
 
@@ -55,7 +55,10 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--ways", nargs="+", choices=list(WAYS))
     parser.add_argument("--loads", nargs="+", choices=list(LOADS))
     parser.add_argument("--drivers", nargs="+", choices=list(DRIVERS))
-    parser.add_argument("--runs", type=int, default=5, help="of each case (default 5)")
+    parser.add_argument("--runs", type=int, default=5,
+                        help="of each row of the README, or of each case that you name (default 5)")
+    parser.add_argument("--other-runs", type=int, default=1, metavar="RUNS",
+                        help="of the other rows of the page (default 1)")
     parser.add_argument("--cap", type=int, default=CAP, metavar="SECONDS",
                         help=f"how long a run waits for the throughput (default {CAP})")
     parser.add_argument("--timeline", action="store_true",
@@ -63,15 +66,19 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--report", action="store_true",
                         help="only write the page anew, from the results of the last call")
     options = parser.parse_args(words)
-    if options.runs < 1 or options.cap < 1:
-        parser.error("--runs and --cap: the least is 1")
+    if min(options.runs, options.other_runs, options.cap) < 1:
+        parser.error("--runs, --other-runs and --cap: the least is 1")
     if options.report and not RESULTS.exists():
         parser.error(f"--report: there is no {RESULTS}; measure first")
     names_cases = bool(options.faults or options.ways or options.loads or options.drivers)
     options.is_whole = not (names_cases or options.systems)
     options.systems = list(dict.fromkeys(options.systems or USUAL_SYSTEMS))
     options.has_overhead = not names_cases or OVERHEAD in (options.faults or [])
-    options.cases = named_cases(options) if names_cases else PUBLISHED
+    if names_cases:
+        options.runs_of = dict.fromkeys(named_cases(options), options.runs)
+    else:
+        options.runs_of = {case: options.runs if case in HEADLINE else options.other_runs
+                           for case in PUBLISHED}
     return options
 
 
@@ -268,8 +275,8 @@ def choose_next(left: list[tuple[System, Case]]) -> tuple[System, Case]:
 
 
 def measure_all(options: argparse.Namespace, results: Result, save: Callable[[], None]) -> None:
-    """The systems take turns. Each round has every case once, so a drift of the machine's speed
-    affects all cases alike."""
+    """The systems take turns. A round has each case once, so a drift of the machine's speed
+    affects both systems alike."""
     with contextlib.ExitStack() as undo:
         chosen = [undo.enter_context(contextlib.closing(System(name, options)))
                   for name in options.systems]
@@ -283,9 +290,9 @@ def measure_all(options: argparse.Namespace, results: Result, save: Callable[[],
                 system.found[OVERHEAD] = system.attempt(
                     OVERHEAD, STEP, lambda on: overhead.measure(on, 1))
                 save()
-        for _ in range(options.runs):
-            left = [(system, case) for case in options.cases for system in chosen
-                    if system.takes(case)]
+        for done in range(max(options.runs_of.values(), default=0)):
+            left = [(system, case) for case, runs in options.runs_of.items() for system in chosen
+                    if done < runs and system.takes(case)]
             while left:
                 system, case = choose_next(left)
                 left.remove((system, case))
@@ -325,7 +332,7 @@ def main(words: list[str], page: pathlib.Path) -> int:
         "machine": machine.describe(),
         "versions": {title: machine.package(name) for title, name in packages.items()}
         | {"PgBouncer": pgbouncers.version()},
-        "runs": options.runs, "cap": options.cap, "systems": {},
+        "cap": options.cap, "systems": {},
     }
 
     def save() -> None:

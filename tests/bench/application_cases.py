@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from deployments import Deployment
-from pools import DRIVERS, LOADS
+from pools import DRIVERS
 
 
 class Fault(NamedTuple):
@@ -47,14 +47,20 @@ FAULTS["power-backup"] = FAULTS["power"]._replace(
 FAULTS[FLOOR] = Fault("the floor", Deployment.end_sessions, is_planned=True,
                       before=Deployment.mark_later_sessions)
 
+
+def cases(way: str, load: str, *faults: str) -> list[Case]:
+    return [Case(fault, way, load, driver) for fault in faults for driver in DRIVERS]
+
+
+# The rows of the README, and their floor.
+HEADLINE = [
+    *cases("haproxy", "ordinary", "power", "crash", "switchover", FLOOR),
+    *cases("pgbouncer", "ordinary", "switchover"),
+]
 # Under the busy load all transactions are open, so there the errors of a failover tell nothing.
 PUBLISHED = [
-    Case(fault, way, load, driver)
-    for way, faults, loads in (
-        ("haproxy", ("power", "crash", "switchover", FLOOR), list(LOADS)),
-        ("haproxy", ("restart",), ["ordinary"]),
-        ("pgbouncer", ("switchover",), list(LOADS)),
-        ("pgbouncer", ("power", "crash", "restart"), ["ordinary"]),
-    )
-    for fault in faults for load in loads for driver in DRIVERS
+    *HEADLINE,
+    *(case._replace(load="busy") for case in HEADLINE),
+    *cases("haproxy", "ordinary", "restart"),
+    *cases("pgbouncer", "ordinary", "power", "crash", "restart"),
 ]

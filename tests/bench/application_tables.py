@@ -48,8 +48,9 @@ def load_table(results: Result, load: str) -> str:
         runs = [system["cases"].get(key, []) for system in systems]
         if any(runs):
             rows.append([FAULTS[fault].title, WAYS[way], DRIVERS[driver],
+                         max(map(len, runs)),
                          *(seconds(each, results["cap"]) for each in runs), *map(errors, runs)])
-    head = [f"{load} load", "way", "driver",
+    head = [f"{load} load", "way", "driver", "runs",
             *(f"{system['title']}: seconds" for system in systems),
             *(f"{system['title']}: errors / open" for system in systems)]
     return str(report.table(head, rows)) if rows else ""
@@ -84,7 +85,7 @@ def failures(results: Result) -> list[str]:
 
 def publish(page: pathlib.Path, results: Result) -> None:
     versions = ", ".join(f"{title} {version}" for title, version in results["versions"].items())
-    lines = [f"Runs of each row: {results['runs']}. The daemon's cost is one run.", f"{versions}."]
+    lines = ["The daemon's cost is one run.", f"{versions}."]
     lines += [f"Failed: {failure[:200]}" for failure in failures(results)]
     notes = "".join(f"- {line}\n" for line in lines)
     report.replace(page, BEGIN, END, f"{summary(results)}\n{notes}{report.machine_text(results)}")

@@ -108,21 +108,36 @@ class Bench:
         moment, position = self.sql("SELECT now(), pg_current_wal_insert_lsn() - '0/0'").split("|")
         return moment, int(position) // SEGMENT_BYTES
 
+    @contextlib.contextmanager
+    def small_commits(self) -> Iterator[None]:
+        """An application commits meanwhile. Only commits tell the time of a segment."""
+        client = self.node.popen(*systems.AS_POSTGRES, str(lab.POSTGRES_PROGRAMS / "psql"),
+                                 "-Xq", "-o", "/dev/null", "postgres")
+        client.stdin.write("SELECT pg_logical_emit_message(true, 'order', '') \\watch 0.02\n")
+        client.stdin.flush()
+        try:
+            yield
+            assert client.poll() is None, client.stdout.read()
+        finally:
+            client.kill()
+            client.communicate()
+
     def fill(self, rows: str, segments: int) -> list[tuple[str, int]]:
         """Returns a mark before each table, and one at the end."""
         marks = [self.mark()]
         self.sql(f"COPY ({rows}) TO '{SAMPLE}' BINARY")
         for name in set(DATABASES):
             self.sql(f"CREATE DATABASE {name}")
-        for n, database in enumerate(DATABASES):
-            end = (marks[0][1] + segments * (n + 1) / len(DATABASES)) * SEGMENT_BYTES
-            self.sql(f"""
-                CREATE TABLE orders{n} WITH (autovacuum_enabled = off) AS {rows} WITH NO DATA;
-                DO $$ BEGIN LOOP
-                    COPY orders{n} FROM '{SAMPLE}' (FORMAT binary, FREEZE);
-                    EXIT WHEN pg_current_wal_insert_lsn() - '0/0' >= {end};
-                END LOOP; END $$""", database)
-            marks.append(self.mark())
+        with self.small_commits():
+            for n, database in enumerate(DATABASES):
+                end = (marks[0][1] + segments * (n + 1) / len(DATABASES)) * SEGMENT_BYTES
+                self.sql(f"""
+                    CREATE TABLE orders{n} WITH (autovacuum_enabled = off) AS {rows} WITH NO DATA;
+                    DO $$ BEGIN LOOP
+                        COPY orders{n} FROM '{SAMPLE}' (FORMAT binary, FREEZE);
+                        EXIT WHEN pg_current_wal_insert_lsn() - '0/0' >= {end};
+                    END LOOP; END $$""", database)
+                marks.append(self.mark())
         self.sql("CREATE TABLE gone (); DROP TABLE gone", "shop")
         last = self.sql("SELECT pg_walfile_name(pg_switch_wal())")
         scenarios.wait_for(
