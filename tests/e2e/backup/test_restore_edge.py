@@ -11,6 +11,7 @@ from test_restore import await_story, begin, restore, write
 from test_restore_exact import copy_of, damaged, now, start_story
 
 
+@pytest.mark.long
 def test_commits_during_the_pause_of_a_restore_can_be_restored():
     with Lab(names=("n1",), dcs={"ttl": 10}) as lab:
         start_story(lab)

@@ -94,6 +94,7 @@ def test_a_primary_that_lets_nobody_in_is_replaced_but_only_once():
         session.cursor().execute("CREATE TABLE still_served ()")
 
 
+@pytest.mark.long
 def test_a_replica_that_lets_nobody_in_takes_no_reads_and_is_restarted_if_that_helps():
     with BareLab(names=("n1", "n2"), dcs=IMPATIENT) as lab:
         lab.start()

@@ -63,6 +63,7 @@ def test_a_server_of_debian_gets_the_defaults_of_initdb(machines):
     assert not list(new.root.glob("var/lib/postgresql/*/ha/*initdb"))
 
 
+@pytest.mark.long
 def test_a_lost_server_keeps_its_port_and_its_rules_in_any_encoding(machines):
     old, new = machines
     start(old, "wal_log_hints = off\narchive_timeout = 0\nwork_mem = 6MB\n")

@@ -159,6 +159,7 @@ def hang_up(command, how):
     command.process.wait(PATIENCE)
 
 
+@pytest.mark.long
 def test_an_upgrade_outlives_its_sessions_and_a_second_run_goes_on(programs):
     """Without systemd each command waits until we stop its daemon, so we know where it is."""
     stop = "(Stop the daemon of this node)"

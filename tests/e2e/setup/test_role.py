@@ -77,6 +77,7 @@ def rebuild(lab, name):
     node.raft.mkdir()
 
 
+@pytest.mark.long
 def test_a_rebuilt_first_machine_begins_no_cluster_beside_nodes_that_run_or_are_silent(tmp_path):
     with BareLab() as lab:
         role = Role(lab, tmp_path)

@@ -79,6 +79,7 @@ def wait_for_block(lab):
     assert kind(lab, lab.primary(), KEPT) == "logical"
 
 
+@pytest.mark.long
 def test_a_subscriber_that_is_ahead_of_a_promoted_site_is_told():
     with sites(SYNCS) as (lab, reader):
         leader = standby_leader(lab)
