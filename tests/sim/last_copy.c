@@ -70,18 +70,22 @@ void last_copy_watch(struct sim_node *node)
     const struct pg_model *pg = &node->pg;
     const struct sim_node *source;
 
-    if (node->last_copy.id == 0 ||
-        (!pg->record.partial && pg_model_contains(pg, node->last_copy.at, node->last_copy.id))) {
+    if (node->last_copy.id == 0) {
+        return;
+    }
+    if (!pg->record.partial && pg_model_contains(pg, node->last_copy.at, node->last_copy.id)) {
+        node->has_found_its_end = pg->facts.wal_end.lsn != 0;
         return;
     }
     node->last_copy.id = 0;
     if (!pg->busy || (pg->action.kind != PG_ACTION_REWIND && pg->action.kind != PG_ACTION_CLONE)) {
         return; /* A fault has taken the files. */
     }
-    /* The known limits name a source whose daemon is silent. */
+    /* The known limits name WAL that cannot be read, and a source whose daemon is silent. */
     source = sim_find(node->world, pg->action.upstream.node);
     CHECK(
-        node, pg->action.is_reinit || source == NULL || !source->pg.attached,
+        node,
+        pg->action.is_reinit || !node->has_found_its_end || source == NULL || !source->pg.attached,
         "rule 45: it gives up the last copy of commits that a snapshot has destroyed");
 }
 

@@ -318,8 +318,9 @@ struct sim_node {
     uint64_t returned_dir_id;    /* These files have returned to one, ... */
     uint64_t returned_epoch;     /* ... and lack WAL on which this epoch began. */
     struct sim_commit last_copy; /* A primary lacks it, so these files must stay; id 0: none. */
-    uint64_t held_ms;            /* Since when its PgBouncer holds clients back; 0: it does not. */
-    uint64_t held_since_ms;      /* As its daemon counts. */
+    bool has_found_its_end; /* While it had these files, its daemon knew where their WAL ends. */
+    uint64_t held_ms;       /* Since when its PgBouncer holds clients back; 0: it does not. */
+    uint64_t held_since_ms; /* As its daemon counts. */
 
     /* What the checks remember of this node. */
     bool observed;
