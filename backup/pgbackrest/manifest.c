@@ -33,12 +33,24 @@ static uint64_t find_database(const char *path)
     return strtoull(path, NULL, 10);
 }
 
+static void note_files(const struct backups_manifest *manifest, uint64_t oid)
+{
+    for (size_t i = 0; i < manifest->database_count; i++) {
+        if (manifest->databases[i].oid == oid) {
+            manifest->databases[i].has_files = true;
+        }
+    }
+}
+
 /* A line is like pg_data/base/16384/1259={"checksum":"...","size":8192,"timestamp":1798791237} */
 static void read_line(struct backups_manifest *manifest, const char *line)
 {
     const uint64_t oid = find_database(line);
     const char *size = strstr(line, SIZE_KEY);
 
+    if (strstr(line, "/PG_VERSION=") != NULL) {
+        note_files(manifest, oid);
+    }
     if (size != NULL && oid >= BACKUPS_FIRST_USER_OID && oid != manifest->wanted[0] &&
         oid != manifest->wanted[1]) {
         manifest->other_bytes += strtoull(size + strlen(SIZE_KEY), NULL, 10);

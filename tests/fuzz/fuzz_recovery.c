@@ -42,7 +42,9 @@ static void read_segment(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct backups_manifest manifest = {.wanted = {16400}};
+    struct backups_database database = {.oid = 16400};
+    struct backups_manifest manifest = {
+        .wanted = {16400}, .databases = &database, .database_count = 1};
 
     if (size > 0) {
         backups_manifest_read(&manifest, (const char *)data, size);

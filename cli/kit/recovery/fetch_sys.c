@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "backup/pgbackrest/info_yaml.h"
-#include "backup/pgbackrest/manifest.h"
 #include "backup/pgbackrest/output.h"
 #include "base/assert.h"
 #include "base/file_sys.h"
@@ -335,24 +334,69 @@ static bool is_built_in(const struct node *database)
         member_field(database, "name"), (uint32_t)member_number(database, "oid"));
 }
 
+static void take_manifest(void *owner, const char *bytes, size_t count)
+{
+    backups_manifest_read(owner, bytes, count);
+}
+
+enum status fetch_manifest(
+    const struct recovery *recovery, struct backups_manifest *manifest, struct err *err)
+{
+    const struct repository repository = {.backup = recovery->backup};
+    const struct repository_reader reader = {take_manifest, manifest, RUN_SHORT_MS};
+    struct backups_call call;
+
+    backups_call_manifest(&call, &recovery->backup, recovery->plan.label);
+    return repository_stream(&repository, &call, &reader, err);
+}
+
+/* One for each database of this list, in a heap block. If the manifest cannot be read, all count
+ * as having files, and the restore itself says what is wrong. */
+static struct backups_database *find_files(
+    const struct recovery *recovery, const struct node *first)
+{
+    struct backups_manifest manifest = {.database_count = 0};
+    size_t i = 0;
+    struct err err;
+
+    for (const struct node *at = first; at != NULL; at = at->next) {
+        manifest.database_count++;
+    }
+    manifest.databases = calloc(manifest.database_count + 1, sizeof *manifest.databases);
+    ASSERT(manifest.databases != NULL);
+    for (const struct node *at = first; at != NULL; at = at->next) {
+        manifest.databases[i++].oid = (uint32_t)member_number(at, "oid");
+    }
+    if (fetch_manifest(recovery, &manifest, &err) != STATUS_OK) {
+        for (i = 0; i < manifest.database_count; i++) {
+            manifest.databases[i].has_files = true;
+        }
+    }
+    return manifest.databases;
+}
+
 /* pgBackRest has no option for "only the built-in databases", so then each other one is named. */
 static void select_databases(
     struct call *call, const struct node *first, struct backups_fetch *fetch)
 {
     const struct recovery_plan *plan = &call->recovery->plan;
+    struct backups_database *databases = find_files(call->recovery, first);
+    const struct backups_database *database = databases;
 
-    for (const struct node *at = first; at != NULL; at = at->next) {
-        if (member_number(at, "oid") == plan->database_oid && !is_built_in(at)) {
+    for (const struct node *at = first; at != NULL; at = at->next, database++) {
+        if (database->has_files && database->oid == plan->database_oid && !is_built_in(at)) {
             fetch->database = plan->database_oid;
-            return;
         }
     }
-    for (const struct node *at = first; at != NULL; at = at->next) {
-        if (plan->part == RECOVERY_NONE || !is_built_in(at)) {
-            add_option(call, DIRS_PATH("--db-exclude=%" PRIu64, member_number(at, "oid")));
+    database = databases;
+    for (const struct node *at = first; at != NULL; at = at->next, database++) {
+        if (database->has_files && fetch->database == 0 &&
+            (plan->part == RECOVERY_NONE || !is_built_in(at))) {
+            add_option(call, DIRS_PATH("--db-exclude=%" PRIu32, database->oid));
             fetch->excludes = true;
         }
     }
+    free(databases);
 }
 
 static enum status restore_into(struct recovery *recovery, const char *data, struct err *err)
@@ -374,7 +418,9 @@ static enum status restore_into(struct recovery *recovery, const char *data, str
         return err->status;
     }
     call = begin_call(recovery);
-    select_databases(&call, databases, &fetch);
+    if (databases != NULL) {
+        select_databases(&call, databases, &fetch);
+    }
     backups_call_restore(&call.words, &recovery->backup, &fetch);
     for (uint32_t i = 0; i < tablespaces.count && recovery->use != RECOVERY_ALONE; i++) {
         map_tablespace(&call, &tablespaces.items[i]);

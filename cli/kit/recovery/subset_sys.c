@@ -9,8 +9,6 @@
 #include "base/number.h"
 #include "cli/kit/recovery/fetch_sys.h"
 #include "cli/kit/recovery/links_sys.h"
-#include "cli/kit/repository/repository_sys.h"
-#include "cli/kit/run_sys.h"
 #include "cli/member.h"
 
 #define MB          UINT64_C(1000000)
@@ -38,24 +36,15 @@ static void add_name(struct text *names, const char *name)
 
 /* --- Before the fetch --- */
 
-static void take_bytes(void *owner, const char *bytes, size_t count)
-{
-    backups_manifest_read(owner, bytes, count);
-}
-
 static void measure(struct recovery *recovery, uint32_t postgres_oid)
 {
-    const struct repository repository = {.backup = recovery->backup};
     struct recovery_plan *plan = &recovery->plan;
     struct backups_manifest manifest = {
         .wanted = {plan->database_oid, postgres_oid}
     };
-    const struct repository_reader reader = {take_bytes, &manifest, RUN_SHORT_MS};
-    struct backups_call call;
     struct err err;
 
-    backups_call_manifest(&call, &recovery->backup, plan->label);
-    if (repository_stream(&repository, &call, &reader, &err) != STATUS_OK) {
+    if (fetch_manifest(recovery, &manifest, &err) != STATUS_OK) {
         (void)printf(
             "The size of the database is not known, so that of all counts: %s\n", err.text);
         return;

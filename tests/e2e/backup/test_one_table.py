@@ -252,7 +252,7 @@ def test_the_list_skips_early_wal_and_crosses_a_switchover(lab, node, spare):
 def test_wal_that_waits_for_the_archive_fails_the_list_and_is_no_damage(lab, node):
     since = now(lab)
     write_segments(lab, 1)
-    [folder] = lab.repository.path.glob("archive/*/*/0000000?00000000")
+    folder = max(lab.repository.path.glob("archive/*/*/0000000?00000000"))
     folder.chmod(0o550)
     try:
         said = restore(node, "--list-drops", "--since", since, status=1)
@@ -293,6 +293,24 @@ def test_a_younger_database_takes_all_and_a_dropped_one_comes_back(lab, node):
     assert drop[:2] == ("other", "all")
     with copy(node, drop.lsn, "--database", "other"):
         assert ask_copy(node, "other", PARTITIONS) == former
+
+
+@pytest.mark.long
+def test_a_database_that_was_dropped_during_the_backup_spoils_no_restore(lab, node, spare):
+    """Such a backup lists the database, and lacks the files that were removed before their turn."""
+    lab.sql(None, "CREATE DATABASE nightly")
+    [(oid,)] = lab.sql(None, "SELECT oid FROM pg_database WHERE datname = 'nightly'")
+    (lab.node(lab.primary()).data / f"base/{oid}/PG_VERSION").unlink()
+    back_up(lab)
+    write_segments(lab, 1)
+    since = now(lab)
+    lab.sql(None, "DROP DATABASE nightly")
+    lab.sql(None, "CREATE DATABASE nightly TEMPLATE shop")
+    write_segments(lab, 1)
+    [drop] = drops(restore(spare, "--list-drops", "--since", since, *ELSEWHERE))
+    assert drop[:2] == ("nightly", "all")
+    with copy(node, "latest", "--database", "nightly"):
+        assert ask_copy(node, "nightly", PARTITIONS) == psql(node, "shop", PARTITIONS)
 
 
 @pytest.mark.long
