@@ -40,4 +40,5 @@ def test_wal_waits_only_while_there_is_room_and_only_after_our_own_command():
         lab.wait_for(lambda: not ready.exists(), "the release of the WAL")
         (node.home / "ballast").unlink()
         lab.patch_config({"auto_backup": section})
-        wait_for_list("make a new backup")
+        wait_for_list("a new backup follows by itself")
+        wait_for_list("given up unarchived", is_there=False)

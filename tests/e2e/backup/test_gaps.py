@@ -96,6 +96,8 @@ def test_the_gap_of_an_absent_share_and_a_power_cut_stays_in_view(lab):
 
     lab.wait_for(is_recycled, "replicas without the first of these segments")
     lab.kill_node(old)
+    for name in (lost, f"archive_status/{lost}.ready"):  # Or its return would close the gap.
+        (lab.nodes[old].data / "pg_wal" / name).unlink()
     lab.wait_for_another_primary(old)
     for node in lab.nodes.values():
         (node.home / "down").unlink()

@@ -278,17 +278,14 @@ def test_the_cluster_goes_back_tries_again_and_undoes_it(lab):
 
 @pytest.mark.long
 def test_the_data_of_before_return_if_the_restored_ones_do_not_start(lab):
-    """The command runs tail on a log in the restored directory, when the recovery has ended."""
     name = lab.primary()
-    spoiler = lab.dir / "tail"
-    spoiler.write_text('#!/bin/sh\nrm -rf "${3%/*}/pg_notify"\nexec /usr/bin/tail "$@"\n')
-    spoiler.chmod(0o755)
     moment, before = write(lab, 11), kept(lab.nodes[name])
     write(lab, 12)
     rows = story(lab, name)
     lab.wait_until_synchronous()
-    said = refused(lab, name, "--to", moment, "--force", env=[f"PATH={lab.dir}:/usr/bin:/bin"])
-    assert "called off" in said
+    refused(lab, name, "--to", moment, "--force", env=["PGBATONCTL_KILL_AT=before:pause"])
+    (lab.nodes[name].home / "data.restoring/pg_notify").rmdir()
+    assert "called off" in refused(lab, name, "--to", moment, "--force")
     await_story(lab, rows)
     await_archive(lab)
     assert kept(lab.nodes[name]) == before
