@@ -84,7 +84,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-pooling e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
 	mutants picture portable quick rpm soak switchovers vm e2e-containers check-all check-rest deps-check life site \
-	e2e-pgbackrest life-debian
+	e2e-pgbackrest e2e-next-debian life-debian
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -272,6 +272,12 @@ e2e-install: deps deb rpm
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q \
 		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py role_chores.py sources.py weekly.py)
+
+# Three machines go from Debian 12 to 13, and on to PostgreSQL 17. PACKAGE and NEXT_PACKAGE save the builds.
+e2e-next-debian:
+	@$(call install_packages,server check machines)
+	@PACKAGE="$(PACKAGE)" NEXT_PACKAGE="$(NEXT_PACKAGE)" tests/as-root.sh \
+		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/next_debian.py
 
 # The commands of the README, each in an empty Debian 12, from a clone of what is committed.
 e2e-fresh:
@@ -461,7 +467,7 @@ deb:
 
 # Make an rpm package, build/rpm/pgbaton-VERSION.ARCH.rpm.
 rpm:
-	@command -v rpmbuild >/dev/null || $(call install_packages,build rpm)
+	@! command -v apt-get >/dev/null || $(call install_packages,build rpm site)
 	@rpm/build.sh
 
 # This list.

@@ -7,6 +7,11 @@ out=$PWD/build/rpm
 version=$(sed -n 's/^#define PRODUCT_VERSION "\(.*\)"/\1/p' base/name.h)
 foreign=
 [ -e /etc/redhat-release ] || foreign=--nodeps
+site=with
+if [ ! -x /usr/bin/mkdocs ] || [ ! -e /usr/share/javascript/lunr/lunr.js ]; then
+    site=without
+    echo 'MkDocs or Lunr is missing, so the package gets the pages of the manual, and no site' >&2
+fi
 
 grep -qx "Version: *$version" rpm/pgbaton.spec || {
     echo "rpm/pgbaton.spec does not have the version $version of base/name.h" >&2
@@ -18,6 +23,6 @@ mkdir -p "$tree"
 tar -c --exclude=./build --exclude=./.git . | tar -x -C "$tree"
 base/revision.sh >"$tree/base/revision.txt"
 tar -c -z -f "$tree.tar.gz" -C "$out/SOURCES" "pgbaton-$version"
-rpmbuild -bb $foreign --define "_topdir $out" rpm/pgbaton.spec
+rpmbuild -bb $foreign "--$site" site --define "_topdir $out" rpm/pgbaton.spec
 mv "$out"/RPMS/*/*.rpm "$out"
 rm -rf "$out/BUILD" "$out/BUILDROOT" "$out/RPMS" "$out/SOURCES" "$out/SPECS" "$out/SRPMS"

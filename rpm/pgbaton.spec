@@ -1,5 +1,8 @@
 # `make rpm` builds this. The scripts use no macros of systemd, so the package is the same wherever it
 # is built, and a test on Debian can install it.
+# `--with site` adds the manual as HTML, for which docs/site/build.sh needs MkDocs and Lunr.
+%bcond_with site
+
 Name:           pgbaton
 Version:        0.6.0
 Release:        1%{?dist}
@@ -42,6 +45,10 @@ other by the Raft protocol, so no other service such as etcd is needed.
 %set_build_flags
 %make_install PREFIX=%{_prefix}
 rm %{buildroot}%{_docdir}/%{name}/LICENSE
+%if %{with site}
+docs/site/build.sh %{buildroot}%{_docdir}/%{name}/html
+rm %{buildroot}%{_docdir}/%{name}/html/.pgbaton-manual
+%endif
 install -d -m 700 %{buildroot}%{_sysconfdir}/%{name}
 
 %pre

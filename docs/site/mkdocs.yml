@@ -46,6 +46,7 @@ nav:
           - docs/extensions.md
           - docs/upgrades.md
           - docs/major-upgrade.md
+          - docs/debian-upgrade.md
           - docs/checksums.md
           - docs/own-catalogue.md
       - Connect and replicate:

@@ -45,6 +45,7 @@ ELSEWHERE = {
     r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
     r"sudo pgbatonctl restart-daemon": "install.py",
     r"sudo (resize2fs|mkfs|u?mount|(cp -a|mv|mkdir) /var/lib/postgresql)": "life_debian.py",
+    r"sudo reboot": "next_debian.py",
     r"ansible-playbook": "playbook.py",
     r"\(umask 077": "test_setup_unattended.py",
     r"docker |podman-compose ": "containers.py",

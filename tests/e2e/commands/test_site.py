@@ -34,6 +34,7 @@ SEARCHES = {
     "install extension": "extensions.html",
     "larger disk": "larger-disk.html",
     "rebuild a lost site": "standby-cluster.html#rebuild-a-lost-site",
+    "Debian 12 to 13": "debian-upgrade.html",
     "exporter": "monitoring.html#the-databases-own-metrics",
     "replication lag": "monitoring.html#replication-lag",
     "VIP": "floating-address.html",

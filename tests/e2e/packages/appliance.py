@@ -20,6 +20,7 @@ from whole_machine import Machine
 VIP = "10.77.0.50"
 PAGE = "".join(map(manual.page, ("quickstart", "membership", "upgrades", "major-upgrade")))
 SECONDS = 120
+SITE = "/usr/share/doc/pgbaton/html/index.html"
 
 
 def command(begin, **places):
@@ -197,14 +198,17 @@ def test_the_rpm_package_replaces_only_the_daemon(tmp_path):
     try:
         machine = Machine(network, "n1", debian(), tmp_path)
         install(machine, find_package(PACKAGES))
+        assert machine.has(SITE)
         machine.run(*command("systemctl disable").split())
         machine.run("apt-get", "purge", "--yes", "pgbaton")
+        assert not machine.has(SITE)
         machine.run("apt-get", "install", "--yes", "rpm")
         [package] = (ROOT / "build/rpm").glob("pgbaton-[0-9]*.rpm")
         (pathlib.Path(f"/proc/{machine.init}/root/packages") / package.name).write_bytes(
             package.read_bytes())
         path = f"/packages/{package.name}"
         machine.run("rpm", "--install", "--nodeps", path)
+        assert machine.has(SITE)
         assert machine.service("UnitFileState") == "disabled"
         assert machine.run("stat", "-c", "%U %a", "/etc/pgbaton").strip() == "postgres 700"
         machine.run("pgbatonctl", "setup", f"n1={network.addresses['n1']}")

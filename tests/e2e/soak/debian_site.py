@@ -51,7 +51,7 @@ class Dialogue:
 
     def __init__(self, machine, line, secret=None):
         self.what, self.said = f"{machine.name}# {line}", ""
-        self.answers = {r"\[y/n\]:? $": "y", r"\]: $": ""}
+        self.answers = {r"\[y/n\]:? $": "y", r"\](:| \?) $": ""}
         if secret:
             self.answers[r"(code|password).*: $"] = secret
         self.deadline = time.monotonic() + COMMAND_SECONDS

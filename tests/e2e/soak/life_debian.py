@@ -39,7 +39,8 @@ class Life:
     def __init__(self, site):
         self.site, self.application, self.chance = site, Application(site), random.Random(SEED)
         self.wanted = {}  # The parameters that people have set.
-        self.has_old_pooler = DEBIAN == "12"  # `pgbouncer enable` refuses its PgBouncer.
+        # `pgbouncer enable` refuses the PgBouncer of Debian 12.
+        self.has_old_pooler = site.debian == debian_root.VERSIONS["12"]
         self.lost_power = set()  # The nodes that had a power cut as the primary.
         self.changes = self.remedies = 0
 
