@@ -77,12 +77,13 @@ static void tell(struct teller *teller, const struct notice *notice, const struc
     free(json);
 }
 
-/* It hears nobody any more, and would report an outage of a cluster that is well. */
+/* It hears nobody any more, and would report an outage of a cluster that is well. Raft knows of the
+ * removal only while a member repeats it, and the daemon until this node has a leader again. */
 static bool was_removed(const struct daemon *daemon)
 {
     const struct raft *raft = engine_raft(daemon->engine);
 
-    return raft_is_left_out(raft) && !raft_is_retired(raft);
+    return (daemon->left_out_told || raft_is_left_out(raft)) && !raft_is_retired(raft);
 }
 
 static void look(struct teller *teller, uint64_t now_ms)

@@ -103,6 +103,7 @@ def cluster_with_two_databases():
         for name in ("shop", "other"):
             lab.sql(None, f"CREATE DATABASE {name}")
             psql(node, name, ORDERS)
+            psql(node, name, "VACUUM ANALYZE")  # Or autovacuum puts whole pages into the WAL.
         back_up(lab)
         lab.spare = lab.make_empty_machine()
         lab.spare.env.pop("TMPDIR", None)
