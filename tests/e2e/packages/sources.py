@@ -188,7 +188,7 @@ def test_a_server_becomes_a_cluster_while_its_clients_write(hosts, shop):
 def test_a_second_site_takes_over_when_the_first_is_lost(site, hosts, shop):
     first, second = hosts[:3], hosts[3:]
     invite, setup, join, promote = (line_of("standby-cluster", part) for part in (
-        "invite-cluster", "--standby-of", " join ", "promote-cluster"))
+        "invite-cluster b", "--standby-of", " join ", "promote-cluster"))
     invitation, code = begin(first[0], invite)
     make_cluster(second, setup, join, code)
     finish(invitation)

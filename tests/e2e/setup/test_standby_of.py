@@ -15,7 +15,7 @@ from one_server import CONTENT, begin, finish, line_of, refuse, sql, succeed
 from test_from_server import OF_THE_CLUSTER, shop
 from test_standby_cluster import SITE_B, follow, join, start_other_site
 
-INVITE = line_of("standby-cluster", "invite-cluster")
+INVITE = line_of("standby-cluster", "invite-cluster b")
 SETUP = line_of("standby-cluster", "--standby-of")
 
 
