@@ -168,7 +168,7 @@ def test_a_removed_node_that_boots_reports_no_outage():
         set_command(lab, WEBHOOK)
         lab.start(name)
         lab.wait_for(lambda: lab.status(name, "/cluster") == 503, "that it knows of its removal")
-        lab.wait_while(lambda: not inbox.find(node=name), 10, "its silence")
+        lab.wait_while(lambda: not inbox.find(node=name), 20, "its silence")
         for member in lab.nodes.keys() - {name}:
             lab.kill_node(member)
         lab.wait_while(lambda: not inbox.find(node=name), 15, "its silence without any member")
