@@ -77,8 +77,8 @@ static void tell(struct teller *teller, const struct notice *notice, const struc
     free(json);
 }
 
-/* It hears nobody any more, and would report an outage of a cluster that is well. Raft knows of the
- * removal only while a member repeats it, and the daemon until this node has a leader again. */
+/* It hears nobody any more, and would report an outage of a cluster that is well. Raft forgets the
+ * removal after seconds. `left_out_told` stays set until this node has a leader again. */
 static bool was_removed(const struct daemon *daemon)
 {
     const struct raft *raft = engine_raft(daemon->engine);
