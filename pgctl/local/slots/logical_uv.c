@@ -279,7 +279,7 @@ static bool explain_trouble(const struct local *local, struct findings *found)
 {
     const struct logical *logical = local->logical;
 
-    if (logical->trouble_ms == 0) {
+    if (logical->trouble_ms == 0 || logical->stays_ready) {
         return false;
     }
     if (time_since(clock_boot_ms(), logical->trouble_ms) >= PATIENT_MS) {
@@ -540,6 +540,32 @@ void logical_note_trouble(struct local *local, const char *why)
     }
 }
 
+/* Each of the other failures is the answer of a server that lives. */
+static bool may_have_died(enum sql_failure failure)
+{
+    return failure == SQL_FAILURE_REFUSED || failure == SQL_FAILURE_STARTING ||
+           failure == SQL_FAILURE_TIMEOUT || failure == SQL_FAILURE_LOST ||
+           failure == SQL_FAILURE_OTHER;
+}
+
+/*
+ * A round may come to a dead server before the stream from there ends. That server has changed no
+ * slot, and the failover prefers a replica with ready copies. So these stay ready for a while.
+ */
+static void take_failure(struct local *local, const struct sql_result *result)
+{
+    struct logical *logical = local->logical;
+    const uint64_t now_ms = clock_boot_ms();
+
+    logical_note_trouble(local, result->text);
+    logical->trouble_ms = logical->trouble_ms == 0 ? now_ms : logical->trouble_ms;
+    logical->stays_ready = !local->facts.slots_unready && may_have_died(result->failure) &&
+                           time_since(now_ms, logical->trouble_ms) < PATIENT_MS;
+    if (!logical->stays_ready) {
+        forget_barriers(logical);
+    }
+}
+
 static void on_there(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -552,9 +578,7 @@ static void on_there(void *owner, const struct sql_result *result)
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {
-        logical_note_trouble(local, result->text);
-        logical->trouble_ms = logical->trouble_ms == 0 ? clock_boot_ms() : logical->trouble_ms;
-        forget_barriers(logical);
+        take_failure(local, result);
         logical_end_round(local);
         return;
     }

@@ -98,6 +98,7 @@ struct logical {
     struct sql *sql;             /* To that server, or to the database of a slot. */
     char trouble[PG_TEXT_SIZE];  /* Why that server does not tell its slots; "" if it does. */
     uint64_t trouble_ms;         /* Since when. */
+    bool stays_ready;            /* That server may have died, which does the copies no harm. */
     char database[PG_NAME_SIZE]; /* That of `sql`; "" if `sql` goes to another server. */
     uint32_t names_crc;          /* See struct pg_unmade_slots. */
     bool has_placed;             /* This round has begun a copy, so a restart waits for the next. */

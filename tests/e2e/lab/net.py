@@ -320,6 +320,12 @@ class Net:
         self._drop(host, "INPUT", "-p", "tcp", "--dport", str(port), "-s", self.addresses[peer])
         self._drop(host, "OUTPUT", "-p", "tcp", "--sport", str(port), "-d", self.addresses[peer])
 
+    def close_port(self, host, peer, port):
+        """The host refuses new connections of a peer to this TCP port. The open ones go on."""
+        run("ip", "netns", "exec", self.prefix + host, "iptables", "-w", "-A", "INPUT", "-p", "tcp",
+            "--syn", "--dport", str(port), "-s", self.addresses[peer], "-j", "REJECT",
+            "--reject-with", "tcp-reset")
+
     def cut(self, host, peer=None):
         self.cut_in(host, peer)
         self.cut_out(host, peer)

@@ -204,6 +204,12 @@ def test_no_switchover_goes_to_a_new_replica_while_the_subscriber_is_idle(lab, r
         refused = lab.ctl("switchover", "--candidate", new, "--force", check=False)
         assert refused.returncode != 0 and "logical slot" in refused.stdout + refused.stderr
         assert lab.wait_for_primary() == primary
+        # A replica may ask a primary that has died for its slots, before it misses the stream.
+        log, in_vain = lab.nodes[other].log, f'could not ask "{primary}" for its logical slots'
+        asked = log.read_text().count(in_vain)
+        lab.net.close_port(primary, other, 5432)
+        lab.wait_for(lambda: log.read_text().count(in_vain) > asked, "a question in vain")
+        assert not is_unready(lab, other)
         lab.kill_node(primary)
         assert lab.wait_for_another_primary(primary) == other
     reader.assert_has_each_row_once()
