@@ -197,13 +197,21 @@ static int go_on(struct job *job, struct job *fresh)
                : CTL_FAILED;
 }
 
+/* This node has met the first one, and has heard nothing from it since. */
+static bool awaits_roll_call(const struct job *job)
+{
+    return job->meeting.from != NULL && !job->operation.had_worker && job->how[0] == '\0' &&
+           operation_step(&job->operation)->phase != OPERATION_FINAL;
+}
+
 /* Whether --back goes on with the journal of an earlier --back. An operator who has started the
  * first node's daemon has given that run up. */
-static bool back_goes_on(const struct job *job, const struct job *fresh)
+static bool back_goes_on(const struct job *job, struct job *fresh)
 {
     const struct operation_step *step = operation_step(&job->operation);
     const bool has_daemon = this_node_runs(job->node.store);
     struct err away;
+    struct err no_code; /* A new run asks for it again, and tells this. */
 
     if (job->meeting.from == NULL) {
         return fresh->meeting.from == NULL &&
@@ -213,10 +221,24 @@ static bool back_goes_on(const struct job *job, const struct job *fresh)
     if (meeting_visit(&job->meeting, NULL, NULL, &away) == STATUS_OK) {
         return true; /* The first node waits for this one. */
     }
-    /* A first node that refuses the code has begun anew. */
-    return fresh->meeting.from != NULL && text_equal(fresh->meeting.from, job->meeting.from) &&
-           (step->phase == OPERATION_FINAL ||
-            ((job->operation.had_worker || job->how[0] != '\0') && away.status != STATUS_REFUSED));
+    if (fresh->meeting.from == NULL || !text_equal(fresh->meeting.from, job->meeting.from)) {
+        return false;
+    }
+    if (step->phase == OPERATION_FINAL) {
+        return true;
+    }
+    /* A first node that refuses the code has begun anew. A silent one may be between two meetings,
+     * as when it waits for "yes". */
+    return away.status != STATUS_REFUSED &&
+           (!awaits_roll_call(job) ||
+            (meeting_ask_code(&fresh->meeting, &no_code) == STATUS_OK && is_same_call(job, fresh)));
+}
+
+static int go_on_back(struct job *job)
+{
+    return find_again(job) == CTL_OK && (!awaits_roll_call(job) || follow_wait(job) == CTL_OK)
+               ? watch_copy(job, operation_go_on(&job->operation))
+               : CTL_FAILED;
 }
 
 /* The way back also works without a journal, and then ends whatever else runs here. */
@@ -239,9 +261,7 @@ static int run(struct job *job, const char *name)
         return status == BEGIN_ANEW ? begin(job, name, false) : status;
     }
     if (is_same && is_whole(&earlier) && back_goes_on(&earlier, job)) {
-        return find_again(&earlier) == CTL_OK
-                   ? watch_copy(&earlier, operation_go_on(&earlier.operation))
-                   : CTL_FAILED;
+        return go_on_back(&earlier);
     }
     has_prepared = earlier.operation.is_recalled && !is_same && earlier.meeting.from == NULL &&
                    has_same_places(&earlier, job);

@@ -15,6 +15,7 @@ from test_backup_upgrade import programs_of
 from test_major_upgrade import Command, major, succeed
 
 OLD = "13"
+MEETING_PORT = 2223
 COMMENT = "# Ask the storage team before you change this file.\n"
 
 
@@ -206,3 +207,16 @@ class UpgradeBackOnTheFirst(Upgrade):
 class UpgradeBackOnAnother(UpgradeBackOnTheFirst):
     steps = steps_of("cli/upgrade/follow.c", "steps")
     leads = False
+
+    def go_on(self, step: str) -> None:
+        if step != "meet":
+            super().go_on(step)
+            return
+        # Between two meetings the first node does not listen, as when it waits for "yes".
+        self.lab.net.close_port(self.other, self.first, MEETING_PORT)
+        again = self.back(self.leads)
+        again.read_until("(and waits for|Trying for)")
+        self.lab.net.heal()
+        succeed([again])
+        self.assert_others_end(0)
+        self.assert_whole(OLD)
