@@ -599,7 +599,8 @@ struct pg_action {
     /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`
      * does. */
     struct pg_position end;
-    struct pg_forks forks; /* FOLLOW: those between `end` and the timeline of `upstream`. */
+    /* FOLLOW, START_STANDBY: those between the end of our WAL and the server to follow. */
+    struct pg_forks forks;
     uint64_t shared_lsn; /* CLONE, REWIND: only this node has the WAL behind it; 0: it has none. */
     bool shares_more;    /* After a restore the grants do not tell how much more WAL both have. */
     struct pg_upstream upstream;

@@ -242,7 +242,8 @@ bool standby_has_nothing_of_its_own(const struct ha *ha);
 /* True if its server runs, tells this position, and may have WAL behind it that nobody has read. */
 bool standby_may_have_more(const struct ha *ha, uint64_t lsn);
 
-void standby_start(struct ha *ha, const char *why);
+/* `primary` is the server that it is to follow next; NULL: there is none. */
+void standby_start(struct ha *ha, const struct pg_upstream *primary, const char *why);
 
 /* slots.c, callbacks.c */
 void slots_tick(struct ha *ha);

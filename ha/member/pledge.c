@@ -155,7 +155,7 @@ static void pledge(struct ha *ha)
     switch (facts->run) {
     case PG_RUN_STOPPED:
         if (postgres_is_measured(ha) && !datadir_has(ha, FLAW_FORKED)) {
-            standby_start(ha, "to report the end of its WAL");
+            standby_start(ha, NULL, "to report the end of its WAL");
         }
         return;
     case PG_RUN_UP:

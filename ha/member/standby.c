@@ -28,8 +28,10 @@
 #define LESS_WAL \
     "it has less WAL than it had, as after a return to a snapshot or a fault of its disk"
 
-void standby_start(struct ha *ha, const char *why)
+void standby_start(struct ha *ha, const struct pg_upstream *primary, const char *why)
 {
+    const uint32_t timeline = primary != NULL ? primary->timeline : 0;
+
     ASSERT(ha->facts.run == PG_RUN_STOPPED && ha->facts.data == PG_DATA_VALID);
     if (!damage_may_start(ha)) {
         return;
@@ -45,6 +47,7 @@ void standby_start(struct ha *ha, const char *why)
             .observed = damage_note_start(ha),
             .recovers = ha->cluster.last.epoch == 0,
             .renews_id = datadir_has(ha, FLAW_OLD_BACKUP),
+            .forks = rejoin_find_forks(&ha->cluster, timeline, ha->facts.wal_end.timeline),
         },
         why);
 }
@@ -249,7 +252,7 @@ static void carry_out(struct ha *ha, enum rejoin_plan plan, const struct pg_upst
         }
         return;
     case REJOIN_STEP_START:
-        standby_start(ha, why);
+        standby_start(ha, primary, why);
         return;
     case REJOIN_STEP_FOLLOW:
         upstream_follow(ha, primary);

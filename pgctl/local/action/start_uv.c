@@ -477,10 +477,22 @@ static enum status work_start(struct job *job, struct err *err)
     return status;
 }
 
+/* True if the server to follow has begun another timeline at this position. */
+static bool is_fork(const struct pg_forks *forks, struct pg_position at)
+{
+    for (uint32_t i = 0; i < forks->count; i++) {
+        if (forks->items[i].timeline == at.timeline && forks->items[i].lsn == at.lsn) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /*
  * The segments end in the middle of a record, and the node is to follow a later timeline. Its
  * PostgreSQL would ask for the rest of this record, in a segment that the new primary may not have
- * for days. So the record loses its length, and PostgreSQL asks for WAL from there on.
+ * for days. If it gets that segment, it finds other WAL there and crashes. So the record loses its
+ * length, and PostgreSQL asks for WAL from there on.
  */
 static void plan_cut_record(const struct local *local, struct job *job)
 {
@@ -488,7 +500,7 @@ static void plan_cut_record(const struct local *local, struct job *job)
     const struct pg_position end = local->facts.wal_end;
 
     if (!is_writable_start(local) && end.lsn != 0 && end.lsn == local->measure->cut_off_lsn &&
-        local->record.follow_timeline > end.timeline) {
+        (local->record.follow_timeline > end.timeline || is_fork(&local->action.forks, end))) {
         args->piece = (struct files_piece){
             .at = {.timeline = end.timeline, .lsn = wal_record_begin(end.lsn, args->shape)},
             .shape = args->shape,

@@ -84,6 +84,8 @@ def use_up_wal(lab, name):
 
 def test_a_primary_that_has_no_room_for_wal_gives_way(lab):
     old = lab.primary()
+    log = lab.nodes[old].log
+    known = len(log.read_text())
     with lab.probe() as probe:
         safe = lab.wait_until_replicated()
         with full(lab.nodes[old].home):
@@ -96,6 +98,9 @@ def test_a_primary_that_has_no_room_for_wal_gives_way(lab):
     assert lab.primary() == new
     # It cannot be started again, so what it had not sent is not waited for.
     lab.assert_only_tail_lost(probe, old, safe)
+    # Its last record is cut off, and it must not ask for the rest of that.
+    said = log.read_text()[known:]
+    assert "is not in this server's history" not in said and "stop: its WAL diverged" not in said
 
 
 @pytest.mark.long
