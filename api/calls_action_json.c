@@ -18,6 +18,7 @@
 #define RESTART_STOP_MS  UINT64_C(60000)
 #define RESTART_START_MS UINT64_C(300000)
 #define LOCAL_WAIT_MS    3000    /* To hear whether it was begun. */
+#define VERDICT_WAIT_MS  30000   /* For PostgreSQL to try new settings on a busy machine. */
 #define CHANGE_WAIT_MS   3500000 /* The daemon answers earlier, unless the primary prepares. */
 #define PASS_WAIT_MS     2000    /* More, where another node is to tell it. */
 
@@ -261,13 +262,22 @@ void call_reinitialize(struct exchange *exchange)
     act_here(exchange, HA_LOCAL_REINIT, LOCAL_WAIT_MS);
 }
 
-/* The code is always 202, as Patroni's is. The text says if the settings were refused. */
+/* The code is 202, as Patroni's is, and the text says if the settings were refused. The answer that
+ * is made here goes out only if PostgreSQL's verdict does not come in time. */
 void call_reload(struct exchange *exchange)
 {
+    struct request_refusal refusal;
+    bool waits = false;
+
+    if (!request_reload_read(exchange->body, &waits, &refusal)) {
+        answer_refusal(exchange, &refusal);
+        return;
+    }
     answer_sentence(exchange, 202, "reload scheduled");
+    exchange->answer->meaning = ANSWER_UNKNOWN;
     exchange->answer->may_improve = true;
     exchange->answer->wait_id = calls_new_id();
-    exchange->answer->wait_ms = LOCAL_WAIT_MS;
+    exchange->answer->wait_ms = waits ? VERDICT_WAIT_MS : LOCAL_WAIT_MS;
     exchange->action->kind = API_ACTION_LOCAL;
     exchange->action->local.kind = HA_LOCAL_RELOAD;
 }

@@ -80,6 +80,13 @@ bool request_recover_read(
     return body == NULL || read_flag(body, "discard_newer_data", discard_newer_data, refusal);
 }
 
+bool request_reload_read(
+    const struct node *body, bool *waits_for_postgresql, struct request_refusal *refusal)
+{
+    *waits_for_postgresql = false;
+    return body == NULL || read_flag(body, "wait_for_postgresql", waits_for_postgresql, refusal);
+}
+
 bool request_change_read(
     const struct node *body, enum cluster_request_kind kind, struct request_change *change,
     struct request_refusal *refusal)

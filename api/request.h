@@ -44,6 +44,10 @@ bool request_recover_read(
 bool request_restart_read(
     const struct node *body, struct ha_restart *restart, struct request_refusal *refusal);
 
+/* `body` is NULL if the caller sent none. */
+bool request_reload_read(
+    const struct node *body, bool *waits_for_postgresql, struct request_refusal *refusal);
+
 /* Fills in the options of a reinitialize. `body` is NULL if the caller sent none. */
 bool request_reinit_read(
     const struct node *body, struct ha_local *local, struct request_refusal *refusal);

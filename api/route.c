@@ -29,7 +29,7 @@ static const struct route routes[] = {
     {"POST",   "failover",     ROUTE_FAILOVER,          ROUTE_BODY_REQUIRED, false},
     {"POST",   "restart",      ROUTE_RESTART,           ROUTE_BODY_OPTIONAL, false},
     {"DELETE", "restart",      ROUTE_RESTART_DELETE,    ROUTE_BODY_NONE,     false},
-    {"POST",   "reload",       ROUTE_RELOAD,            ROUTE_BODY_NONE,     false},
+    {"POST",   "reload",       ROUTE_RELOAD,            ROUTE_BODY_LENIENT,  false},
     {"POST",   "reinitialize", ROUTE_REINITIALIZE,      ROUTE_BODY_OPTIONAL, false},
     {"POST",   "recover",      ROUTE_RECOVER,           ROUTE_BODY_LENIENT,  false},
     {"POST",   "acknowledge",  ROUTE_ACKNOWLEDGE,       ROUTE_BODY_NONE,     false},

@@ -135,7 +135,8 @@ void reload_answer(struct daemon *daemon)
     } else if (last->mistakes[0] != '\0') {
         text_addf(&text, WORDS_RELOAD_IN_PART HAS_MISTAKES "%s", last->mistakes);
     } else {
-        meaning = ANSWER_PLAIN;
+        meaning = daemon->local != NULL && local_lacks_verdict(daemon->local) ? ANSWER_UNKNOWN
+                                                                              : ANSWER_PLAIN;
         text_add(&text, "reload scheduled");
     }
     api_reply_as(daemon->api, last->ask_id, 202, meaning, answer);

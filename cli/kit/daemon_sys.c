@@ -245,6 +245,12 @@ static enum outcome judge(struct client_answer *answer, struct err *err)
     if (ctl_answer_code(answer) == ANSWER_RELOAD_IN_PART) {
         (void)printf("Warning: %s\n", words);
     }
+    /* The change stays, because a node whose disk hangs may need it most. */
+    if (ctl_answer_code(answer) == ANSWER_UNKNOWN) {
+        (void)printf("Warning: PostgreSQL has not said whether it accepts the settings. The log "
+                     "of the daemon has more, and `" CTL_NAME
+                     " list` shows a refusal that comes late.\n");
+    }
     return OUTCOME_TAKEN;
 }
 
@@ -254,6 +260,7 @@ static enum outcome reload(const struct own_daemon *daemon, struct err *err)
     const struct client_request request = {
         .method = "POST",
         .url = DIRS_PATH("%s/reload", ctl->settings.own_url),
+        .body = "{\"wait_for_postgresql\": true}",
         .cluster = node_text(tree_get(daemon->root, "scope")),
         .member = node_text(tree_get(daemon->root, "name")),
         .timeout_ms = CTL_ACTION_MS,

@@ -68,6 +68,9 @@ void local_check(
 /* The same `reasons` for the settings in effect; NULL while PostgreSQL is being asked. */
 const char *local_refusals(const struct local *local);
 
+/* PostgreSQL could not be asked about the settings in effect, so it may refuse more of them. */
+bool local_lacks_verdict(const struct local *local);
+
 /*
  * Sets the replication slots that should exist. While the server is up, they are made, moved
  * forward and dropped in the background. Call this when members come or go, and every few seconds

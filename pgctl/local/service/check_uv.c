@@ -460,6 +460,7 @@ static void on_run_done(void *owner, const struct run_result *result)
     } else if (result->timed_out || result->killed || result->exit_code >= 126) {
         run_explain(result, why, sizeof why);
         log_warning("could not ask PostgreSQL about the settings: %s", why);
+        check->has_given_up = true;
         if (check->restarts && !result->timed_out && !result->killed) {
             text_copy_cut(local->why_not, sizeof local->why_not, why); /* It cannot be run. */
         }
@@ -594,6 +595,7 @@ static void run_postgres(struct local *local, struct job *job)
     }
     if (job->status != STATUS_OK) {
         log_warning("could not ask PostgreSQL about the settings: %s", job->err.text);
+        check->has_given_up = true;
         check->hash = 0;
         finish(check);
         return;
@@ -753,7 +755,7 @@ static void begin(struct check *check)
     const uint64_t last_hash = check->hash;
 
     check->is_due = check->again = check->is_second = check->was_asked = false;
-    check->without_memory = check->has_socket = false;
+    check->without_memory = check->has_socket = check->has_given_up = false;
     check->round = 0;
     check->found = (struct check_refused){.count = 0};
     if (check->is_void) {
@@ -851,6 +853,11 @@ void check_restart(struct local *local, local_step *next)
 const char *local_refusals(const struct local *local)
 {
     return local->check->running ? NULL : local->check->reasons;
+}
+
+bool local_lacks_verdict(const struct local *local)
+{
+    return local->check->has_given_up;
 }
 
 void local_check(

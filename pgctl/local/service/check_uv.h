@@ -26,6 +26,7 @@ struct check {
     bool listens;            /* Where the server of this node does, see check_listen(). */
     bool restarts;           /* With all that the next start has, see check_restart(). */
     bool was_asked;
+    bool has_given_up; /* PostgreSQL could not be asked. */
     bool is_void;      /* The settings that the candidate was made with may be gone. */
     bool is_as_before; /* The settings are those of the last check, and so is what was found. */
     uint32_t round;

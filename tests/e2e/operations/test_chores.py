@@ -3,13 +3,22 @@
 import base64
 import contextlib
 import socket
+import subprocess
 
 import pytest
 
 import net
-from chores_lab import ChoresLab
-from lab import API_USER
+from chores_lab import ChoresLab, finish
+from lab import API_USER, POSTGRES_PROGRAMS
 from shipped import VIP
+
+SLOW_POSTGRES = """#!/bin/sh
+for _ in $(seq 600); do
+    [ -e {hold} ] || break
+    sleep 0.2
+done
+exec {bin}/postgres "$@"
+"""
 
 
 @pytest.fixture(name="cluster", scope="module")
@@ -87,6 +96,49 @@ def test_the_old_file_comes_back_if_postgresql_refuses_the_new_one(cluster):
                       "postgresql.parameters.work_mem=plenty", status=1)
     assert "PostgreSQL refuses" in said and "The old settings are back" in said
     assert cluster.files() == before
+
+
+@contextlib.contextmanager
+def slow_postgres(lab, name):
+    """The program `postgres` does not begin while the file that is yielded exists."""
+    folder = lab.dir / "slow-programs"
+    hold = folder / "hold"
+    if not folder.exists():
+        folder.mkdir()
+        for program in POSTGRES_PROGRAMS.iterdir():
+            if program.name != "postgres":
+                (folder / program.name).symlink_to(program)
+        (folder / "postgres").write_text(SLOW_POSTGRES.format(hold=hold, bin=POSTGRES_PROGRAMS))
+        (folder / "postgres").chmod(0o755)
+    lab.do(name, "settings", "set", f"postgresql.bin_dir={folder}")
+    hold.touch()
+    try:
+        yield hold
+    finally:
+        hold.unlink(missing_ok=True)
+        lab.do(name, "settings", "set", f"postgresql.bin_dir={POSTGRES_PROGRAMS}")
+
+
+def test_the_old_file_comes_back_if_postgresql_refuses_it_late(cluster):
+    name = replica_of(cluster)
+    with slow_postgres(cluster, name) as hold:
+        before = cluster.files()
+        command = cluster.begin(name, "settings", "set", "postgresql.parameters.wrk_mem=8MB")
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            command.wait(6)  # A plain POST /reload gives up after 3 s.
+        hold.unlink()
+        assert "The old settings are back" in finish(command, status=1)
+        assert cluster.files() == before
+
+
+@pytest.mark.long
+def test_a_change_stays_with_a_warning_if_postgresql_says_nothing(cluster):
+    name = replica_of(cluster)
+    with slow_postgres(cluster, name):
+        said = cluster.do(name, "settings", "set", "postgresql.parameters.work_mem=9MB")
+    assert "PostgreSQL has not said" in said
+    cluster.wait_for(lambda: cluster.sql(name, "SHOW work_mem") == [("9MB",)], "the parameter")
+    cluster.do(name, "settings", "unset", "postgresql.parameters.work_mem")
 
 
 def test_repair_gives_the_roles_the_passwords_of_the_settings(cluster):
