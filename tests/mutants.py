@@ -184,6 +184,12 @@ def symbols(file: str) -> set[str]:
     return set(output_of(["nm", "-gj", "--defined-only", f"out/{file}"]).split()) - {"main"}
 
 
+def is_linked(member: str, program: str) -> bool:
+    """The linker takes a member of a library whole. One common name says nothing, because the guard
+    and the commands use some of the same."""
+    return bool(symbols(member)) and symbols(member) <= symbols(program)
+
+
 @functools.cache
 def changed_objects(program: str, path: str) -> list[str]:
     """The objects of the program that are made from the file."""
@@ -192,7 +198,7 @@ def changed_objects(program: str, path: str) -> list[str]:
         objects = [str(file.relative_to(TREE / "out").with_suffix(".o"))
                    for file in TREE.glob("out/**/*.d") if f"\n{path}:" in file.read_text()]
     return [each for each in objects if each in recipes()
-            and (f"plan/{each}" in recipes()[program] or symbols(each) & symbols(program))]
+            and (f"plan/{each}" in recipes()[program] or is_linked(each, program))]
 
 
 def build_with_bug(target: str, objects: list[str]) -> None:
