@@ -205,6 +205,8 @@ static enum status run_file(
 
     if (status == STATUS_OK) {
         status = query_run_each(query, text_after_bom(file->sql), judge_statement, &passed, err);
+    } else {
+        err_add_context(err, "no login to the copy, which has only what is in the archive");
     }
     query_close(query);
     if (status == STATUS_OK && passed == 0) {

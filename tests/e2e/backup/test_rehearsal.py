@@ -186,6 +186,7 @@ def test_a_file_that_is_cut_short_fails(lab, pattern):
     ("SELECT true WHERE false", "postgres", "there is no row"),
     ("-- SELECT true", "postgres", "has no statement"),
     ("SELECT true", "shopp", 'database "shopp" does not exist'),
+    ("SELECT true", "brand_new", "only what is in the archive"),
     ("SELECT item::int FROM orders", "postgres", '"secret"'),
 ])
 def test_a_check_that_does_not_hold_fails(lab, sql, database, error):
