@@ -114,8 +114,9 @@ struct api_answer {
     uint64_t wait_id;
     uint64_t wait_ms; /* If no reply comes in this time, the answer is 503. */
     bool keep_body;   /* If the reply is 200, `type` and `body` are the answer. */
-    bool may_improve; /* The answer is ready, and only a reply with its code takes its place. */
-    bool is_early;    /* In a moment the same call has a better answer. */
+    /* The answer is ready. Only a reply that has its code, and knows more, takes its place. */
+    bool may_improve;
+    bool is_early; /* In a moment the same call has a better answer. */
 };
 
 enum api_action_kind {

@@ -274,7 +274,7 @@ void call_reload(struct exchange *exchange)
         return;
     }
     answer_sentence(exchange, 202, "reload scheduled");
-    exchange->answer->meaning = ANSWER_UNKNOWN;
+    exchange->answer->meaning = waits ? ANSWER_UNKNOWN : ANSWER_PLAIN;
     exchange->answer->may_improve = true;
     exchange->answer->wait_id = calls_new_id();
     exchange->answer->wait_ms = waits ? VERDICT_WAIT_MS : LOCAL_WAIT_MS;

@@ -576,7 +576,7 @@ static void settle(
         return;
     }
     (void)take_call(server, call);
-    if (call->answer.may_improve ? code != call->answer.code
+    if (call->answer.may_improve ? code != call->answer.code || meaning == ANSWER_UNKNOWN
                                  : code == 200 && call->answer.keep_body) {
         tell_made(server, &call->asker, &call->answer);
     } else {

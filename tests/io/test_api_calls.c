@@ -592,7 +592,7 @@ static void test_a_reload_is_promised_at_once(void **state)
     assert_true(answer.may_improve);
     assert_int_equal(action.kind, API_ACTION_LOCAL);
     assert_int_equal(action.local.kind, HA_LOCAL_RELOAD);
-    assert_int_equal(answer.meaning, ANSWER_UNKNOWN);
+    assert_int_equal(answer.meaning, ANSWER_PLAIN);
     assert_int_equal(answer.wait_ms, 3000);
 
     call("POST", "/reload", "no JSON");
@@ -601,6 +601,7 @@ static void test_a_reload_is_promised_at_once(void **state)
 
     call("POST", "/reload", "{\"wait_for_postgresql\": true}");
     assert_int_equal(answer.code, 202);
+    assert_int_equal(answer.meaning, ANSWER_UNKNOWN);
     assert_int_equal(answer.wait_ms, 30000);
 
     call("POST", "/reload", "{\"wait_for_postgresql\": \"long\"}");

@@ -4,7 +4,7 @@ import base64
 import contextlib
 import json
 
-from lab import API_PASSWORD, API_USER, PATIENCE
+from lab import API_PASSWORD, API_USER, PATIENCE, POSTGRES_PROGRAMS
 from test_cli import make_cluster  # noqa: F401
 
 
@@ -29,6 +29,25 @@ def test_an_answer_has_its_code_even_if_another_node_passes_it_on(lab):
     finally:
         file.write_text(before)
         post(lab, "/reload", {})
+
+
+def test_only_a_caller_that_waits_is_told_that_postgresql_gave_no_verdict(lab):
+    node, folder = lab.nodes["n1"], lab.dir / "failing-programs"
+    folder.mkdir()
+    for program in POSTGRES_PROGRAMS.iterdir():
+        if program.name != "postgres":
+            (folder / program.name).symlink_to(program)
+    (folder / "postgres").write_text("#!/bin/sh\nexit 126\n")
+    (folder / "postgres").chmod(0o755)
+    before = node.settings_file.read_text()
+    try:
+        node.change_settings(
+            {"postgresql": {"bin_dir": str(folder), "parameters": {"work_mem": "9MB"}}})
+        assert post(lab, "/reload", {"wait_for_postgresql": True}) == (202, "unknown")
+        assert post(lab, "/reload", {}) == (202, "plain")
+    finally:
+        node.settings_file.write_text(before)
+    assert post(lab, "/reload", {"wait_for_postgresql": True}) == (202, "plain")
 
 
 def test_the_code_decides_and_not_the_words(cluster):
