@@ -68,12 +68,13 @@ bool last_copy_excuses(struct sim_node *grantee, struct sim_commit commit)
 void last_copy_watch(struct sim_node *node)
 {
     const struct pg_model *pg = &node->pg;
+    const struct sim_commit commit = node->last_copy;
     const struct sim_node *source;
 
-    if (node->last_copy.id == 0) {
+    if (commit.id == 0) {
         return;
     }
-    if (!pg->record.partial && pg_model_contains(pg, node->last_copy.at, node->last_copy.id)) {
+    if (!pg->record.partial && pg_model_contains(pg, commit.at, commit.id)) {
         node->has_found_its_end = pg->facts.wal_end.lsn != 0;
         return;
     }
@@ -81,8 +82,11 @@ void last_copy_watch(struct sim_node *node)
     if (!pg->busy || (pg->action.kind != PG_ACTION_REWIND && pg->action.kind != PG_ACTION_CLONE)) {
         return; /* A fault has taken the files. */
     }
-    /* The known limits name WAL that cannot be read, and a source whose daemon is silent. */
     source = sim_find(node->world, pg->action.upstream.node);
+    if (source != NULL && pg_model_contains(&source->pg, commit.at, commit.id)) {
+        return; /* It has been the primary meanwhile, so its copy is no longer the last. */
+    }
+    /* The known limits name WAL that cannot be read, and a source whose daemon is silent. */
     CHECK(
         node,
         pg->action.is_reinit || !node->has_found_its_end || source == NULL || !source->pg.attached,
