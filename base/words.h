@@ -41,6 +41,9 @@
 /* In the answer to a reload, after the key that needs a new daemon. */
 #define WORDS_RELOAD_WAITS "takes effect only when the daemon starts again"
 
+/* The last line of such an answer, or a warning of its own. */
+#define WORDS_RELOAD_NO_VERDICT "PostgreSQL has not said whether it accepts the settings."
+
 /* The first line of the daemon's password file. Its path may also be that of Patroni's file or of
  * the user's own, which `setup --undo` and debian/pgbaton.postrm must not remove. */
 #define WORDS_PASSFILE "# Written by pgbaton. Changes are lost.\n"

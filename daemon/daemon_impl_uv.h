@@ -117,8 +117,9 @@ struct daemon {
         struct err err;
     } schedule_file;
 
-    struct reloaded {    /* The last reload, see reload_uv.c. */
-        uint64_t ask_id; /* A caller waits for the answer; 0: none does. */
+    struct reloaded {        /* The last reload, see reload_uv.c. */
+        uint64_t ask_ids[8]; /* The callers that wait for the answer, the oldest first. */
+        uint32_t ask_count;
         uint64_t refusals_before;
         char failure[1024];            /* Lines; "": the settings were taken. */
         char waiting[HA_SETTING_SIZE]; /* A setting that needs a new daemon; "": none. */

@@ -94,9 +94,16 @@ void reload_note_mistakes(struct daemon *daemon, const struct problems *problems
     }
 }
 
+/* A caller that loses its place gets the answer that the API has ready, when its time is over. */
 void reload_answer_later(struct daemon *daemon, uint64_t id)
 {
-    daemon->reloaded.ask_id = id;
+    struct reloaded *last = &daemon->reloaded;
+
+    if (last->ask_count == ARRAY_SIZE(last->ask_ids)) {
+        last->ask_count--;
+        memmove(last->ask_ids, &last->ask_ids[1], last->ask_count * sizeof last->ask_ids[0]);
+    }
+    last->ask_ids[last->ask_count++] = id;
 }
 
 /* What PostgreSQL had refused before is no failure of this reload: it may stand in the
@@ -104,12 +111,13 @@ void reload_answer_later(struct daemon *daemon, uint64_t id)
 void reload_answer(struct daemon *daemon)
 {
     struct reloaded *last = &daemon->reloaded;
-    const char *refusals = last->ask_id == 0 ? NULL : find_refusals(daemon);
+    const char *refusals = last->ask_count == 0 ? NULL : find_refusals(daemon);
+    const bool lacks_verdict = daemon->local != NULL && local_lacks_verdict(daemon->local);
     enum answer_code meaning = ANSWER_RELOAD_IN_PART;
     char answer[ANSWER_SIZE];
     struct text text;
 
-    if (last->ask_id == 0 || daemon->api == NULL ||
+    if (last->ask_count == 0 || daemon->api == NULL ||
         (refusals == NULL && last->failure[0] == '\0')) {
         return;
     }
@@ -135,10 +143,14 @@ void reload_answer(struct daemon *daemon)
     } else if (last->mistakes[0] != '\0') {
         text_addf(&text, WORDS_RELOAD_IN_PART HAS_MISTAKES "%s", last->mistakes);
     } else {
-        meaning = daemon->local != NULL && local_lacks_verdict(daemon->local) ? ANSWER_UNKNOWN
-                                                                              : ANSWER_PLAIN;
+        meaning = lacks_verdict ? ANSWER_UNKNOWN : ANSWER_PLAIN;
         text_add(&text, "reload scheduled");
     }
-    api_reply_as(daemon->api, last->ask_id, 202, meaning, answer);
-    last->ask_id = 0;
+    if (meaning == ANSWER_RELOAD_IN_PART && lacks_verdict) {
+        text_addf(&text, "%s" WORDS_RELOAD_NO_VERDICT, text_ends_with(answer, "\n") ? "" : "\n");
+    }
+    for (uint32_t i = 0; i < last->ask_count; i++) {
+        api_reply_as(daemon->api, last->ask_ids[i], 202, meaning, answer);
+    }
+    last->ask_count = 0;
 }

@@ -20,6 +20,7 @@
 #include "cli/kit/node_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
+#include "cli/told.h"
 #include "conf/env.h"
 #include "pgctl/os/proc_sys.h"
 
@@ -225,7 +226,35 @@ enum outcome {
     OUTCOME_UNHEARD, /* The API does not answer, or does not let us in. */
 };
 
-static enum outcome judge(struct client_answer *answer, struct err *err)
+static enum outcome need_new_daemon(struct err *err)
+{
+    (void)ERR(err, REFUSED, "the daemon has not replaced itself" SEE_LOG);
+    return OUTCOME_WAITS;
+}
+
+/* The change stays, because a node whose disk hangs may need it most. Such an answer names no key
+ * that needs a new daemon, so the findings must tell that. */
+static enum outcome judge_without_verdict(const struct own_daemon *daemon, struct err *err)
+{
+    struct ctl *ctl = daemon->ctl;
+    struct node *cluster = NULL;
+    const struct node *self;
+
+    if (ctl_get_at(ctl, ctl->settings.own_url, "/cluster", &cluster, NULL, err) != STATUS_OK) {
+        return OUTCOME_UNHEARD;
+    }
+    self = member_find(cluster, node_text(tree_get(daemon->root, "name")));
+    if (self != NULL && told_has(cluster, self, FINDING_DAEMON_NEEDS_RESTART)) {
+        return need_new_daemon(err);
+    }
+    (void)printf("Warning: " WORDS_RELOAD_NO_VERDICT
+                 " The log of the daemon has more, and `" CTL_NAME
+                 " list` shows a refusal that comes late.\n");
+    return OUTCOME_TAKEN;
+}
+
+static enum outcome judge(
+    const struct own_daemon *daemon, struct client_answer *answer, struct err *err)
 {
     const char *words = ctl_answer_text(answer);
 
@@ -239,17 +268,13 @@ static enum outcome judge(struct client_answer *answer, struct err *err)
         return OUTCOME_REFUSED;
     }
     if (strstr(words, WORDS_RELOAD_WAITS) != NULL) {
-        (void)ERR(err, REFUSED, "the daemon has not replaced itself" SEE_LOG);
-        return OUTCOME_WAITS;
+        return need_new_daemon(err);
+    }
+    if (ctl_answer_code(answer) == ANSWER_UNKNOWN) {
+        return judge_without_verdict(daemon, err);
     }
     if (ctl_answer_code(answer) == ANSWER_RELOAD_IN_PART) {
         (void)printf("Warning: %s\n", words);
-    }
-    /* The change stays, because a node whose disk hangs may need it most. */
-    if (ctl_answer_code(answer) == ANSWER_UNKNOWN) {
-        (void)printf("Warning: PostgreSQL has not said whether it accepts the settings. The log "
-                     "of the daemon has more, and `" CTL_NAME
-                     " list` shows a refusal that comes late.\n");
     }
     return OUTCOME_TAKEN;
 }
@@ -269,7 +294,7 @@ static enum outcome reload(const struct own_daemon *daemon, struct err *err)
     enum outcome outcome = OUTCOME_UNHEARD;
 
     if (client_call(ctl->client, &request, &answer, err) == STATUS_OK) {
-        outcome = judge(&answer, err);
+        outcome = judge(daemon, &answer, err);
     }
     client_answer_deinit(&answer);
     return outcome;

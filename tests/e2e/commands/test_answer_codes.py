@@ -8,12 +8,16 @@ from lab import API_PASSWORD, API_USER, PATIENCE, POSTGRES_PROGRAMS
 from test_cli import make_cluster  # noqa: F401
 
 
-def post(lab, path, body):
+def post_and_read(lab, path, body):
     token = base64.b64encode(f"{API_USER}:{API_PASSWORD}".encode()).decode()
     with contextlib.closing(lab.http("n1", PATIENCE)) as connection:
         connection.request("POST", path, json.dumps(body), {"Authorization": f"Basic {token}"})
         answer = connection.getresponse()
-        return answer.status, answer.headers["Pgbaton-Answer"]
+        return answer.status, answer.headers["Pgbaton-Answer"], answer.read().decode()
+
+
+def post(lab, path, body):
+    return post_and_read(lab, path, body)[:2]
 
 
 def test_an_answer_has_its_code_even_if_another_node_passes_it_on(lab):
@@ -31,7 +35,7 @@ def test_an_answer_has_its_code_even_if_another_node_passes_it_on(lab):
         post(lab, "/reload", {})
 
 
-def test_only_a_caller_that_waits_is_told_that_postgresql_gave_no_verdict(lab):
+def test_a_missing_verdict_is_told_and_changes_no_code_for_older_callers(lab):
     node, folder = lab.nodes["n1"], lab.dir / "failing-programs"
     folder.mkdir()
     for program in POSTGRES_PROGRAMS.iterdir():
@@ -45,6 +49,10 @@ def test_only_a_caller_that_waits_is_told_that_postgresql_gave_no_verdict(lab):
             {"postgresql": {"bin_dir": str(folder), "parameters": {"work_mem": "9MB"}}})
         assert post(lab, "/reload", {"wait_for_postgresql": True}) == (202, "unknown")
         assert post(lab, "/reload", {}) == (202, "plain")
+        node.change_settings({"restapi": {"request_queue_size": 11}})
+        _, code, words = post_and_read(lab, "/reload", {"wait_for_postgresql": True})
+        assert code == "reload_in_part"
+        assert "request_queue_size" in words and "PostgreSQL has not said" in words
     finally:
         node.settings_file.write_text(before)
     assert post(lab, "/reload", {"wait_for_postgresql": True}) == (202, "plain")

@@ -120,12 +120,14 @@ def slow_postgres(lab, name):
 
 
 def test_the_old_file_comes_back_if_postgresql_refuses_it_late(cluster):
+    """Another caller asks for a reload meanwhile, which must not take the verdict away."""
     name = replica_of(cluster)
     with slow_postgres(cluster, name) as hold:
         before = cluster.files()
         command = cluster.begin(name, "settings", "set", "postgresql.parameters.wrk_mem=8MB")
         with contextlib.suppress(subprocess.TimeoutExpired):
             command.wait(6)  # A plain POST /reload gives up after 3 s.
+        cluster.do(name, "reload", "--force")
         hold.unlink()
         assert "The old settings are back" in finish(command, status=1)
         assert cluster.files() == before
@@ -133,12 +135,19 @@ def test_the_old_file_comes_back_if_postgresql_refuses_it_late(cluster):
 
 @pytest.mark.long
 def test_a_change_stays_with_a_warning_if_postgresql_says_nothing(cluster):
+    """A trial gives up after 20 s. A second reload adds another, so the answer's 30 s run out."""
     name = replica_of(cluster)
     with slow_postgres(cluster, name):
-        said = cluster.do(name, "settings", "set", "postgresql.parameters.work_mem=9MB")
-    assert "PostgreSQL has not said" in said
+        command = cluster.begin(name, "settings", "set", "postgresql.parameters.work_mem=9MB",
+                                "restapi.request_queue_size=11")
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            command.wait(6)
+        cluster.do(name, "reload", "--force")
+        said = finish(command)
+    assert said.count("PostgreSQL has not said") == 1 and "A new daemon runs" in said
     cluster.wait_for(lambda: cluster.sql(name, "SHOW work_mem") == [("9MB",)], "the parameter")
-    cluster.do(name, "settings", "unset", "postgresql.parameters.work_mem")
+    cluster.do(name, "settings", "unset", "postgresql.parameters.work_mem",
+               "restapi.request_queue_size")
 
 
 def test_repair_gives_the_roles_the_passwords_of_the_settings(cluster):
