@@ -99,7 +99,7 @@ fi
 %dir %attr(0700, postgres, postgres) %{_sysconfdir}/%{name}
 
 %changelog
-* Sat Jan 02 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.6.0-1
+* Mon Jan 04 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.6.0-1
 - Read CHANGELOG.md before you upgrade
 
 * Fri Jan 01 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.5.0-1
