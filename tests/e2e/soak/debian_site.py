@@ -163,12 +163,15 @@ class Site:
         return Dialogue(self.machines[name], line, secret).finish()
 
     def invite(self, name, line):
-        """One command prints another one for the other machines, and the code for that."""
+        """One command prints another one for the other machines, and the code for that.
+
+        The person stays at the first terminal too, because `upgrade` asks there while all wait.
+        """
         first = Dialogue(self.machines[name], line)
         code = first.code()
         *_, printed = re.findall(r"^ +sudo (pgbatonctl .*)", first.said, re.MULTILINE)
-        at_once(lambda other: self.type(other, printed, code), self.others(name))
-        return first.finish()
+        guests = [Dialogue(self.machines[other], printed, code) for other in self.others(name)]
+        return at_once(Dialogue.finish, [first, *guests])[0]
 
     def sql(self, name, query, database="postgres"):
         return self.machines[name].run(
