@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bytes.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
@@ -38,6 +39,8 @@ struct admission {
     uint64_t primary_id;
     char password[POOLER_PASSWORD_SIZE];
     struct findings rejects;
+    uint64_t load_time_hash; /* Of the primary's last reload. */
+    uint64_t loaded_hash;    /* Of its file at the first look after that reload. */
     uint64_t due_ms;
     bool is_in_round;
     bool is_writing; /* The worker thread has `files`. */
@@ -161,6 +164,25 @@ static void write_files(struct admission *admission)
 
 /* --- The primary's rules --- */
 
+static uint64_t hash_cell(const struct sql_result *result, uint32_t column)
+{
+    return hash64(0, cell(result, column), strlen(cell(result, column)));
+}
+
+/* The primary knows the time of an edit only in whole seconds, so it takes one that comes soon
+ * after a reload for loaded. But the loaded file cannot change without a further reload. */
+static bool is_loaded(struct admission *admission, const struct sql_result *rules)
+{
+    const uint64_t load_time_hash = hash_cell(rules, POOLER_RULES_LOAD_TIME);
+    const uint64_t file_hash = hash_cell(rules, POOLER_RULES_FILE);
+
+    if (load_time_hash != admission->load_time_hash) {
+        admission->load_time_hash = load_time_hash;
+        admission->loaded_hash = file_hash;
+    }
+    return is_true(rules, POOLER_RULES_IS_LOADED) && file_hash == admission->loaded_hash;
+}
+
 static void on_rules(void *owner, const struct sql_result *result)
 {
     struct admission *admission = owner;
@@ -169,7 +191,7 @@ static void on_rules(void *owner, const struct sql_result *result)
 
     if (!has_row(link, result, POOLER_RULES_COLUMNS)) {
         hang_up(link); /* Its role may have been dropped and made again. */
-    } else if (!is_true(result, POOLER_RULES_IS_LOADED)) {
+    } else if (!is_loaded(admission, result)) {
         (void)ERR(
             &link->trouble, INVALID,
             "that file has a mistake, or has changed since the last reload; see pg_hba_file_rules "

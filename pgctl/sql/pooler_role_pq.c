@@ -19,7 +19,8 @@ const char pooler_role_drop[] =
 
 const char pooler_role_rules[] =
     "SELECT file, is_loaded, interfaces, host(inet_client_addr()),"
-    " current_setting('server_version_num')::int >= 140000 FROM " POOLER_ROLE ".rules()";
+    " current_setting('server_version_num')::int >= 140000, pg_conf_load_time()"
+    " FROM " POOLER_ROLE ".rules()";
 
 /* All releases must derive the same password. */
 static void add_password(const char *replicator, struct text *sql)

@@ -35,6 +35,7 @@ enum pooler_rules {
     POOLER_RULES_INTERFACES, /* Null if the daemon there has not written them. */
     POOLER_RULES_OWN_ADDRESS,
     POOLER_RULES_JOINS_LINES,
+    POOLER_RULES_LOAD_TIME, /* When this session has followed the last reload. */
     POOLER_RULES_COLUMNS,
 };
 

@@ -301,12 +301,26 @@ def test_samenet_means_the_networks_of_the_primary(site):
         site.wait(lambda: site.admits("10.78.0.1"), "login from the second network")
 
 
+WAIT_FOR_THE_DAEMONS = """DO $$ BEGIN
+    FOR try IN 1..6000 LOOP
+        PERFORM pg_sleep(0.01), pg_stat_clear_snapshot();
+        IF 3 = (SELECT count(*) FROM pg_stat_activity
+                WHERE query LIKE '%pgbaton_pooler.rules()' AND state = 'idle' AND query_start > '{}')
+        THEN RETURN; END IF;
+    END LOOP;
+    RAISE 'the daemons do not ask for the rules';
+END $$"""
+
+
 def test_a_file_that_the_primary_has_not_loaded_opens_nothing(site):
+    """The edit comes as soon as each daemon has seen a reload, and so in the same second."""
     primary, path = site.primary(), site.sql("SHOW hba_file").strip()
-    site.expect("SELECT now() > pg_conf_load_time() + '1 s'", "t")
-    primary.run("sed", "-i", f"$a {OPEN}", path)
+    reloaded = site.sql("SELECT clock_timestamp() + '0.2 s' WHERE pg_reload_conf()").strip()
+    assert site.sql(WAIT_FOR_THE_DAEMONS.format(reloaded),
+                    f"COPY (SELECT '{OPEN}') TO PROGRAM 'cat >>{path}'") is not None
     site.wait(lambda: "pooler_rules_stale" in check(primary), "finding")
-    assert not site.admits(primary.name, sslmode="disable") and site.admits(primary.name)
+    for name in NAMES:
+        assert not site.admits(name, sslmode="disable") and site.admits(name), name
     primary.run("sed", "-i", "$d", path)
     site.sql("SELECT pg_reload_conf()")
     site.wait(lambda: "pooler_rules_stale" not in check(primary), "end of the finding")
