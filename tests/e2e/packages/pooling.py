@@ -304,8 +304,8 @@ def test_samenet_means_the_networks_of_the_primary(site):
 WAIT_FOR_THE_DAEMONS = """DO $$ BEGIN
     FOR try IN 1..6000 LOOP
         PERFORM pg_sleep(0.01), pg_stat_clear_snapshot();
-        IF 3 = (SELECT count(*) FROM pg_stat_activity
-                WHERE query LIKE '%pgbaton_pooler.rules()' AND state = 'idle' AND query_start > '{}')
+        IF 3 = (SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%pgbaton_pooler.rules()'
+                AND state = 'idle' AND query_start > '{}')
         THEN RETURN; END IF;
     END LOOP;
     RAISE 'the daemons do not ask for the rules';
