@@ -98,7 +98,7 @@ SHARED(DAEMON_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
 SHARED(C_LIBRARIES_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "the C library differs: {versions}",
     "PostgreSQL sorts text by its rules, and after a failover indexes on text may miss rows: bring "
-    "all nodes to the same release of the system, and then run REINDEX")
+    "all nodes to the same release of the system, and run REINDEX as soon as the primary has it")
 SHARED(POSTGRESQL_UPDATE_PENDING, LAYOUT, NOTE, WARNING, "PostgreSQL", 0,
     "{major}.{running} runs here, and {major}.{installed} is installed",
     "when it is installed on all nodes: " CTL("{restart_command}"))
