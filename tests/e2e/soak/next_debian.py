@@ -61,7 +61,7 @@ def upgrade_the_system(life, name, downloads, package):
 def rebuild_the_indexes(site):
     """Returns the databases that `check` has named. It names one at a time."""
     primary, named = site.primary(), []
-    [statements] = manual.blocks(manual.page(PAGE), "sql")
+    statements, _ = manual.blocks(manual.page(PAGE), "sql")
 
     def find_database():
         lines = json.loads(site.machines[primary].run("pgbatonctl", "check", "-f", "json", ok=None))
@@ -78,6 +78,22 @@ def rebuild_the_indexes(site):
             site.sql(primary, statement, database)
         eventually(is_no_longer_named)
     return named
+
+
+def rebuild_for_the_collation_of_a_column(site, database):
+    """PostgreSQL's own warning is the judge. It comes once in each session."""
+    primary = site.primary()
+    _, query = manual.blocks(manual.page(PAGE), "sql")
+
+    def warns():
+        return "version mismatch" in site.type(
+            primary, f"cd /; runuser -u postgres -- psql -Xc 'TABLE names ORDER BY 1' {database}")
+
+    assert warns()
+    [statement] = site.sql(primary, query, database).splitlines()
+    site.sql(primary, f"REINDEX DATABASE {database}", database)
+    site.sql(primary, statement, database)
+    assert not warns() and not site.sql(primary, query, database)
 
 
 def change_the_major_version(life):
@@ -104,6 +120,10 @@ def test_the_cluster_serves_while_its_nodes_go_from_debian_12_to_13():
         life.add_the_poolers()
         old, downloads = site.primary(), fetch_debian_13(site, package)
         site.sql(old, f"CREATE DATABASE words TEMPLATE template0 LOCALE '{LOCALE}'")
+        site.sql(old, "CREATE DATABASE plain TEMPLATE template0 LOCALE 'C.UTF-8'")
+        site.sql(old, f"CREATE COLLATION english (LOCALE = '{LOCALE}');"
+                      "CREATE TABLE names (name text COLLATE english PRIMARY KEY);"
+                      "INSERT INTO names VALUES ('b'), ('A')", "plain")
         with life.application.running():
             for name in site.others(old):
                 upgrade_the_system(life, name, downloads, package)
@@ -111,6 +131,7 @@ def test_the_cluster_serves_while_its_nodes_go_from_debian_12_to_13():
             site.type(old, line_of(PAGE, "switchover"))
             life.application.assert_served()
             assert "words" in rebuild_the_indexes(site)
+            rebuild_for_the_collation_of_a_column(site, "plain")
             upgrade_the_system(life, old, downloads, package)
             life.change_the_primary(["power cut"])
             site.type(site.primary(), "pgbatonctl backup test")
