@@ -81,13 +81,14 @@ def rebuild_the_indexes(site):
 
 
 def rebuild_for_the_collation_of_a_column(site, database):
-    """PostgreSQL's own warning is the judge. It comes once in each session."""
+    """PostgreSQL's own warning is the judge. It comes when a session first compares text."""
     primary = site.primary()
     _, query = manual.blocks(manual.page(PAGE), "sql")
 
     def warns():
+        comparison = "SELECT name < upper(name) FROM names"
         return "version mismatch" in site.type(
-            primary, f"cd /; runuser -u postgres -- psql -Xc 'TABLE names ORDER BY 1' {database}")
+            primary, f"cd /; runuser -u postgres -- psql -Xc '{comparison}' {database}")
 
     assert warns()
     [statement] = site.sql(primary, query, database).splitlines()
