@@ -110,6 +110,13 @@ def wait_for_a_backup(lab: Lab) -> dict[str, Any]:
     return backup
 
 
+def agree_on_scheduled_restarts(lab: Lab) -> bool:
+    """`flush` trusts the node that it asks, which hears of another node's plan a moment later."""
+    views = [lab.members_seen_by(name) or {} for name in lab.nodes]
+    plans = [{name: one.get("scheduled_restart") for name, one in view.items()} for view in views]
+    return all(plan == plans[0] for plan in plans)
+
+
 class User:
     """Takes steps in a healthy lab, with the pgbatonctl of a folder."""
 
@@ -121,6 +128,7 @@ class User:
     def take(self, step: Step) -> Answer:
         lab = self.lab
         lab.wait_until_healthy()
+        lab.wait_for(lambda: agree_on_scheduled_restarts(lab), "one view of the scheduled restarts")
         names = {"primary": lab.wait_for_primary(), "replica": lab.replicas()[0]}
         postmaster = lab.nodes[names["replica"]].postmaster()
         moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
