@@ -129,6 +129,8 @@ def test_a_cluster_stays_what_it_is(layout, programs):
 
         fail_over(lab)
         life.compare("failover")
+        lab.wait_for(lambda: all("was killed" in str(entries) for entries in life.history()),
+                     "the cause that the former primary adds to the history")
         history = life.history()[0]
         assert history
 
