@@ -143,7 +143,7 @@ def test_one_search_from_a_folder_finds_each_common_task(site, page):
         if not first.startswith(f"docs/{place}"):
             misses[query] = first
     assert not misses
-    page.click("#results a")
+    page.follow("#results a")
     page.see("nav [aria-current]", "The watchdog")
     assert not page.complaints
     assert not [url for url in page.requests if not url.startswith((site.as_uri(), "data:"))]

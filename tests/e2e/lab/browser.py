@@ -116,9 +116,15 @@ class Browser:
         self.evaluate(f"document.querySelector({json.dumps(selector)}).click()")
 
     def submit(self, selector: str) -> None:
+        self._leave_by(selector, "requestSubmit")
+
+    def follow(self, selector: str) -> None:
+        self._leave_by(selector, "click")
+
+    def _leave_by(self, selector: str, method: str) -> None:
         """Waits for the next page, because Chromium fails a call that meets the change of pages."""
         self.call("Page.enable")
-        self.evaluate(f"document.querySelector({json.dumps(selector)}).requestSubmit()")
+        self.evaluate(f"document.querySelector({json.dumps(selector)}).{method}()")
         end = time.monotonic() + SECONDS
         while (message := self._read()).get("method") != "Page.frameNavigated":
             assert time.monotonic() < end, f"{selector} has opened no page"
