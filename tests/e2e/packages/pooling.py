@@ -301,11 +301,13 @@ def test_samenet_means_the_networks_of_the_primary(site):
         site.wait(lambda: site.admits("10.78.0.1"), "login from the second network")
 
 
+# For a session that begins after a reload. The postmaster has then signalled all other sessions,
+# so a query that starts later than this one has followed the reload.
 WAIT_FOR_THE_DAEMONS = """DO $$ BEGIN
     FOR try IN 1..6000 LOOP
         PERFORM pg_sleep(0.01), pg_stat_clear_snapshot();
         IF 3 = (SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%pgbaton_pooler.rules()'
-                AND state = 'idle' AND query_start > '{}')
+                AND state = 'idle' AND query_start > now())
         THEN RETURN; END IF;
     END LOOP;
     RAISE 'the daemons do not ask for the rules';
@@ -315,8 +317,8 @@ END $$"""
 def test_a_file_that_the_primary_has_not_loaded_opens_nothing(site):
     """The edit comes as soon as each daemon has seen a reload, and so in the same second."""
     primary, path = site.primary(), site.sql("SHOW hba_file").strip()
-    reloaded = site.sql("SELECT clock_timestamp() + '0.2 s' WHERE pg_reload_conf()").strip()
-    assert site.sql(WAIT_FOR_THE_DAEMONS.format(reloaded),
+    assert site.sql("SELECT pg_reload_conf()").strip() == "t"
+    assert site.sql(WAIT_FOR_THE_DAEMONS,
                     f"COPY (SELECT '{OPEN}') TO PROGRAM 'cat >>{path}'") is not None
     site.wait(lambda: "pooler_rules_stale" in check(primary), "finding")
     for name in NAMES:
