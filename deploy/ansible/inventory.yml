@@ -5,7 +5,7 @@ pgbaton:
     n2: {ansible_host: 10.0.0.2, pgbaton_address: 10.0.0.2}
     n3: {ansible_host: 10.0.0.3, pgbaton_address: 10.0.0.3}
   vars:
-    pgbaton_package: ../../build/deb/pgbaton_0.6.0-1_amd64.deb
+    pgbaton_package: ../../build/deb/pgbaton_0.7.0-1_amd64.deb
     pgbaton_raft_password: ""
     pgbaton_superuser_password: ""
     pgbaton_replication_password: ""
