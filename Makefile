@@ -84,7 +84,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-pooling e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
 	mutants picture portable quick rpm soak switchovers vm e2e-containers check-all check-rest deps-check life site \
-	e2e-pgbackrest e2e-next-debian life-debian
+	e2e-pgbackrest e2e-next-debian life-debian logins
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -348,6 +348,13 @@ switchovers: ROUNDS := 100
 switchovers:
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/soak/switchovers.py
+
+# Planned changes of the primary in which no login fails: make logins ROUNDS=100
+logins: ROUNDS := 100
+logins:
+	@$(call install_packages,build server check)
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) tests/as-root.sh $(PYTHON) -m pytest -q -s tests/e2e/soak/logins.py
 
 # The most telling tests, within ten minutes; ends in "N passed, N failed, N skipped".
 check: deps-check
