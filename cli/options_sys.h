@@ -2,7 +2,8 @@
  * cli/options_sys.h - parses the options of a command. A table says where each value goes.
  *
  * getopt_long() does the work. So users may shorten long names and mix options with arguments, and
- * "--" ends the options.
+ * "--" ends the options. A prefix of several names means the one that was released first (see
+ * options_released.h), so a new option takes no prefix from an old one.
  */
 #ifndef PGBATON_CLI_OPTIONS_SYS_H
 #define PGBATON_CLI_OPTIONS_SYS_H
@@ -53,7 +54,8 @@ enum options_result {
 
 /*
  * Parses argv from argv[1] on. Afterwards the arguments begin at argv[*first]. With `stop_early`
- * the function stops at the first argument and leaves everything after it as it is, even options.
+ * these are the options of the program: the function stops at the first argument and leaves
+ * everything after it as it is, even options. Otherwise argv[0] is the name of the command.
  */
 MUST_CHECK enum options_result options_parse(
     int argc, char **argv, const struct options_spec specs[], size_t count, bool stop_early,

@@ -106,6 +106,48 @@ static void test_help_and_mistakes_are_told_apart(void **state)
     }
 }
 
+/* What `typed` sets in `setup`, which has had --postgresql, then --port, and never --poll. */
+static const char *meaning(const char *typed)
+{
+    static const char *const names[] = {"poll", "port", "postgresql", "pollen"};
+    const char *values[ARRAY_SIZE(names)] = {NULL};
+    struct options_spec specs[ARRAY_SIZE(names)];
+    char command[] = "setup";
+    char argument[] = "n1=10.0.0.1";
+    char value[] = "15";
+    char option[32];
+    char *words[] = {command, argument, option, value, NULL};
+    int first;
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        specs[i] = (struct options_spec)OPTION_VALUE(names[i], 0, &values[i], "N", "a number");
+    }
+    assert_true(strlen(typed) < sizeof option);
+    memcpy(option, typed, strlen(typed) + 1);
+    if (options_parse(4, words, specs, ARRAY_SIZE(specs), false, &first) == OPTIONS_WRONG) {
+        return "a mistake";
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (values[i] != NULL) {
+            assert_string_equal(values[i], "15");
+            return names[i];
+        }
+    }
+    return "nothing";
+}
+
+static void test_a_prefix_means_the_option_that_was_released_first(void **state)
+{
+    (void)state;
+    assert_string_equal(meaning("--po"), "postgresql");
+    assert_string_equal(meaning("--po=15"), "postgresql");
+    assert_string_equal(meaning("--por"), "port");
+    assert_string_equal(meaning("--poll"), "poll");
+    assert_string_equal(meaning("--polle"), "pollen");
+    assert_string_equal(meaning("--pol"), "a mistake");
+    assert_string_equal(meaning("--=15"), "a mistake");
+}
+
 static void test_a_list_that_is_too_long_is_refused(void **state)
 {
     char line[1024] = "x";
@@ -130,6 +172,7 @@ int main(void)
         cmocka_unit_test(test_values_go_where_the_table_says),
         cmocka_unit_test(test_options_of_a_command_are_left_for_the_command),
         cmocka_unit_test(test_help_and_mistakes_are_told_apart),
+        cmocka_unit_test(test_a_prefix_means_the_option_that_was_released_first),
         cmocka_unit_test(test_a_list_that_is_too_long_is_refused),
     };
 
