@@ -173,6 +173,21 @@ enum pg_use_kind {
 
 #define PG_CRASH_LOOP 3 /* So many crashes within minutes are no chance. */
 
+/* The numbers are on the wire. */
+enum pg_long_work_state {
+    PG_LONG_WORK_UNTOLD,  /* Nodes up to 0.6.0 do not look for it. */
+    PG_LONG_WORK_UNKNOWN, /* There is no recent look at the sessions. */
+    PG_LONG_WORK_KNOWN,
+};
+
+/* What a stop of the primary would end. pgctl/sql/effects_pq.c says which sessions count. */
+struct pg_long_work {
+    uint32_t state; /* enum pg_long_work_state */
+    uint32_t count;
+    uint32_t index_count;    /* So many of them would leave an invalid index. */
+    char text[PG_TEXT_SIZE]; /* Their roles, databases and ages. It quotes no statement. */
+};
+
 /* What clients meet at this node. findings/collect/clients.c reads it. */
 struct pg_clients {
     struct pg_use uses[PG_USE_KINDS];
@@ -197,6 +212,7 @@ struct pg_clients {
     char unbound[48];       /* An address of `listen` at which the server does not listen; or "". */
     int64_t reload_wall_ms; /* When the server last read its settings and its certificate. */
     uint64_t crash_ms[PG_CRASH_LOOP]; /* When backends last crashed, the newest first; 0: never. */
+    struct pg_long_work long_work;
 };
 
 /* What the guard says about a suspension of the primary; see ha/member/suspension.h. */

@@ -141,6 +141,8 @@ struct ha_clients {
     uint32_t ports_open;   /* I get a connection to the port of its PostgreSQL. */
     uint32_t ports_closed; /* I get none, although it says that its PostgreSQL runs. */
     uint32_t apis_closed;  /* I get none to its REST API any more. */
+
+    struct pg_long_work long_work; /* As in struct pg_clients. */
 };
 
 /* When `backup test` has last ended on a node in each of its three ways; 0: never. */

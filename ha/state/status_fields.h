@@ -204,6 +204,10 @@
     X(LATER, UINT, "libraries", clients.libraries_sum)                                    \
     X(LATER, UINT, "crashes", clients.crashes)                                            \
     X(LATER, BOOL, "no_writes", clients.lacks_writes)                                     \
+    X(LATER, UINT, "work", clients.long_work.state)                                       \
+    X(LATER, UINT, "work.count", clients.long_work.count)                                 \
+    X(LATER, UINT, "work.indexes", clients.long_work.index_count)                         \
+    X(LATER, TEXT, "work.text", clients.long_work.text)                                   \
     X(LATER, TEXT, "libc", clients.libc)                                                  \
     X(LATER, TEXT, "tls.names", clients.tls_names)                                        \
     X(LATER, UINT, "ports.open", clients.ports_open)                                      \

@@ -399,7 +399,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 26
 #define CLUSTER_PADDING 1022
-#define MESSAGE_PADDING 159
+#define MESSAGE_PADDING 155
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
@@ -537,6 +537,7 @@ static void test_every_field_of_a_message_travels(void **state)
     /* Only their sum travels. */
     memset(in.status.findings.left_out, 0, sizeof in.status.findings.left_out);
     END_TEXT(in.status.clients.libc);
+    END_TEXT(in.status.clients.long_work.text);
     END_TEXT(in.status.clients.altered);
     END_TEXT(in.status.clients.own_parameters);
     END_TEXT(in.status.clients.tls_names);
