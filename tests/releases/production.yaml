@@ -1,7 +1,6 @@
 # What record_release.py tries with a release that has TLS, backups and on_event, in this order, in
 # the cluster of release_production.py. The steps have the keys of usage.yaml, and these:
 #
-#   at       the node on which the command runs, if not on the client
 #   notice   the answer is the first JSON of this kind that on_event has got
 #   until    the recorder waits for an answer that has this text
 #   without  the facts that begin with one of these words come and go, so they are not recorded
@@ -23,6 +22,16 @@
 - {command: tls authority, read: words, pattern: .+}
 - {command: tls new-secret, read: words, pattern: '\A(M)[A-Za-z0-9+/=]+\n\Z'}
 
+# The settings of a node, the passwords, and the networks of clients.
+- {command: settings set --check tags.rack=7, at: replica}
+- {command: settings set --check tags.nofailover=perhaps, at: replica, statuses: [1]}
+- {command: settings set tags.rack=7, at: replica, changes: true}
+- {command: settings unset tags.rack, at: replica, changes: true}
+- {command: secrets rotate --check, at: primary}
+- {command: secrets repair, at: primary, changes: true}
+- {command: admit --check 10.1.0.0/24, at: primary, statuses: [0, 1]}
+- {command: pgbouncer disable, at: replica, changes: true}
+
 # Notifications.
 - command: switchover --candidate $replica --force
   changes: true
@@ -40,6 +49,8 @@
   at: primary
   changes: true
   then: there is a backup
+- command: edit-config -s auto_backup.keep_days=7 -s auto_backup.allow_gap=true --force
+  changes: true
 - command: edit-config -s auto_backup.keep=3 -s auto_backup.full_every=14d --force
   changes: true
 - {command: backup now, at: primary, changes: true}
@@ -50,6 +61,11 @@
    pattern: '\b(?:full|diff)'}
 - {command: pgbackrest info, at: replica, read: words, pattern: 'stanza: demo|status: ok'}
 - {command: backup verify, at: primary, changes: true, then: the backups are verified}
+- {command: backup test --clean, at: replica, changes: true}
+- command: backup test --scratch $folder/$primary/postgres
+  at: primary
+  changes: true
+  then: the cluster tells of the test
 - {request: GET /cluster, to: primary, read: json, without: ".findings[] .outlook[]"}
 - {request: GET /metrics, to: primary, read: metrics, without: pgbaton_finding}
 
@@ -58,6 +74,12 @@
 - {command: "restore --to 2001-01-01T00:00Z --force", at: primary, statuses: [1]}
 - {command: restore --to $now --check, at: replica, statuses: [1]}
 - {command: restore --to $now --check --stanza demo, at: primary}
+- {command: restore --list-drops --since $now, at: primary, changes: true, statuses: [0, 1]}
+- command: restore --to latest --into $folder/$primary/postgres/one --database postgres --port 15502
+  at: primary
+  changes: true
+  read: words
+  pattern: port 15502
 - command: restore --to latest --into $folder/$primary/postgres/latest --port 15501
   at: primary
   changes: true

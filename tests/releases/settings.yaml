@@ -105,3 +105,13 @@ the keys for a first start, a lost link, risks and the archive:
     hand_over_archiving: true
     tuned_for: {memory: 512MB, processors: 1, measured: {memory: 8GB, processors: 4}}
   show: [effective_cache_size, max_parallel_workers]
+the keys for a second password, and for the reach of backups:
+  since: 3e6ab38b
+  nodes: 2
+  file:
+    restapi: {authentication: {next_password: the-next-one}}
+    postgresql:
+      authentication:
+        superuser: {next_password: the-next-one}
+        replication: {next_password: the-next-one}
+  dcs: {auto_backup: {keep_days: 7, allow_gap: true}, pgbouncer_nodes: []}

@@ -2,6 +2,7 @@
 #
 #   command   arguments of pgbatonctl; $primary and $replica stand for the names of such nodes
 #   request   method and path, with the same names; `to` is the node, and `body` is sent as JSON
+#   at        the node on which the command runs, if not on the client
 #   read      how programs read the answer: json, yaml, metrics, columns, or words of a `pattern`
 #   values    all values count, and not only their types
 #   statuses  with which the step is kept, if not 0, 200 and 202
@@ -130,6 +131,9 @@
 - {command: dsn, read: words, pattern: 'host=|port=5432'}
 - {command: dsn -r replica, read: words, pattern: 'host=|port=5432'}
 - {command: dsn -m $replica, read: words, pattern: 'host=|port=5432'}
+- {command: ok-to-stop $replica}
+- {command: ok-to-stop $primary --wait --timeout 30}
+- {command: help switchover, read: words, pattern: --candidate}
 - {command: version, read: words, pattern: ^pgbatonctl version}
 - {command: version demo $replica, read: words, pattern: PostgreSQL 1}
 - {command: query -U postgres -c "SELECT 6 * 7 AS answer" --format json, read: json, values: true}
@@ -163,6 +167,7 @@
 # Work on one member.
 - {command: reload demo --force, changes: true}
 - {request: POST /reload, to: replica, changes: true}
+- {request: POST /reload, to: replica, body: {wait_for_postgresql: true}, changes: true}
 - {command: reload --force, changes: true}
 - {request: POST /members/$replica/reload, to: primary, changes: true}
 - request: POST /members/$replica/restart
@@ -199,6 +204,7 @@
 - {request: GET /cluster, to: primary, read: json}
 - {request: GET /metrics, to: primary, read: metrics}
 - {command: list, read: words, pattern: "Maintenance mode: on"}
+- {command: secrets rotate --check, at: primary, changes: true, statuses: [1]}
 - {command: resume --wait, changes: true}
 
 # Mistakes, which scripts tell by the status.
@@ -213,5 +219,6 @@
   body: {leader: $primary, site: nowhere}
   statuses: [412]
   level: 7
+- {command: ok-to-stop no-such-member, statuses: [1]}
 - {command: why demo 999, statuses: [1]}
 - {command: remove demo --force, statuses: [1]}

@@ -26,10 +26,10 @@ ENTERS_IT = 'cd "$datadir"\nrm -rf ./*/ ./*\ncopy . && touch by_script'
 
 # The releases with which each script works.
 SCRIPTS = {
-    "makes the directory": (MAKES_IT, {"8b6b8be8", "dccefd6d", "63fb905d"}),
-    "moves onto the directory": (MOVES_IT, {"8b6b8be8", "dccefd6d", "63fb905d"}),
+    "makes the directory": (MAKES_IT, {"8b6b8be8", "dccefd6d", "63fb905d", "3e6ab38b"}),
+    "moves onto the directory": (MOVES_IT, {"8b6b8be8", "dccefd6d", "63fb905d", "3e6ab38b"}),
     "ignores that cd fails": (
-        ENTERS_IT, {"8dcf003", "be2ee98", "fcc3b0b5", "dccefd6d", "63fb905d"}),
+        ENTERS_IT, {"8dcf003", "be2ee98", "fcc3b0b5", "dccefd6d", "63fb905d", "3e6ab38b"}),
 }
 
 

@@ -78,6 +78,9 @@ WITH_BACKUPS = [release for release in RELEASES if release.is_since(FIRST_WITH_B
 # The first one with `setup --from-server`, notes in its backups, and journals that name their step.
 FIRST_WITH_SOURCES = "63fb905d"
 WITH_SOURCES = [release for release in RELEASES if release.is_since(FIRST_WITH_SOURCES)]
+# The first one with `pgbouncer enable`, `secrets rotate`, `settings set` and `backup test`.
+FIRST_WITH_CHORES = "3e6ab38b"
+WITH_CHORES = [release for release in RELEASES if release.is_since(FIRST_WITH_CHORES)]
 
 
 def long_unless_newest(releases: list[Release]) -> list[Any]:

@@ -164,6 +164,8 @@ class User:
             wait_for_a_backup(lab)
         if is_good and step.get("then") == "the backups are verified":
             lab.wait_for(lambda: wait_for_a_backup(lab).get("verified"), step["then"])
+        if is_good and step.get("then") == "the cluster tells of the test":
+            lab.wait_for(lambda: wait_for_a_backup(lab).get("tested"), step["then"])
         return {"status": status, "facts": sorted(found)}
 
     def find_options(self) -> list[str]:
@@ -175,7 +177,7 @@ class User:
         for begin in ("pgbaton", "pgbatonctl", *(f"pgbatonctl {command}" for command in commands)):
             words = (daemon,) if begin == "pgbaton" else (*self.ctl, *begin.split()[1:])
             # The empty name begins every long option, so getopt lists them, the hidden ones too.
-            names = re.findall(r"'(--[a-z][-a-z]*)'", run(self.lab, *words, "--=").stderr)
+            names = re.findall(r"'(--[a-z][-a-z0-9]*)'", run(self.lab, *words, "--=").stderr)
             letters = re.findall(r"[ \[(](-[a-zA-Z])\b", run(self.lab, *words, "--help").stdout)
             lines.append(f"{begin} --help")
             for name in sorted(set(names) - {"--help"}):
