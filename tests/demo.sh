@@ -233,12 +233,13 @@ watchdog:
 END
 }
 
-# The shipped file, with this machine's ports.
+# The shipped file, with this machine's ports. It runs as the user of the demo, and has no syslog.
 write_haproxy() {
     sed -e "s/bind \*:5000/bind 127.0.0.1:$write_port/" \
         -e "s/bind \*:5001/bind 127.0.0.1:$read_port/" \
         -e "s/bind \*:7000/bind 127.0.0.1:$stats_port/" \
-        -e '/log global/d' "$root/conf/haproxy.cfg" >"$demo/haproxy.cfg"
+        -e '/^ *user haproxy$/d' -e '/^ *group haproxy$/d' \
+        -e '/^ *log /d' "$root/conf/haproxy.cfg" >"$demo/haproxy.cfg"
     for node in $nodes; do
         address=127.0.0.1:$(postgres_port "$node")
         sed -i "/server n$node /{ s/[0-9.]*:5432/$address/; s/port 8008/port $(rest_port "$node")/; }" \
