@@ -161,14 +161,18 @@ static enum stop_answer judge_primary(const struct stop_question *question, stru
     return STOP_NOT_NOW;
 }
 
+static bool streams(const struct node *member)
+{
+    return text_equal(member_field(member, "state"), "streaming");
+}
+
 /* In need, strict mode also takes a replica with the tag nosync, or one in a cascade. */
 static bool keeps_standby(const struct stop_question *question, const struct node *primary)
 {
     const enum sites_mode mode = (enum sites_mode)question->dynamic->synchronous_cross_site;
 
     for (const struct node *at = first(question->cluster); at != NULL; at = at->next) {
-        if (at != primary && stays(question, at) &&
-            text_equal(member_field(at, "state"), "streaming") &&
+        if (at != primary && stays(question, at) && streams(at) &&
             sites_allow(mode, member_field(primary, "site"), member_field(at, "site"))) {
             return true;
         }
@@ -190,6 +194,41 @@ static enum stop_answer judge_commits(const struct stop_question *question, stru
         }
     }
     return STOP_OK;
+}
+
+/* True for another replica that is meant to stream, and does not or is being stopped. */
+static bool is_missed(const struct stop_question *question, const struct node *member)
+{
+    return !is_asked(question, member) && member_has_role(member, "replica") &&
+           !member_flag(tree_child(member, "tags"), "nostream") &&
+           !(stays(question, member) && streams(member));
+}
+
+/* A stop of the primary uses up a replica too, because that one takes its place. */
+static enum stop_answer judge_copies(const struct stop_question *question, struct text *why)
+{
+    uint32_t copies_left = 0;
+    uint32_t missed = 0;
+
+    for (const struct node *at = first(question->cluster); at != NULL; at = at->next) {
+        copies_left += stays(question, at) && (member_is_leader(at) || streams(at));
+        missed += is_missed(question, at);
+    }
+    if (copies_left > 1 || missed == 0 ||
+        !(primary_stops(question) || streams(member_find(question->cluster, question->name)))) {
+        return STOP_OK;
+    }
+    text_add(
+        why, primary_stops(question) ? "it is the primary, and only one replica streams"
+                                     : "it is the only replica that streams");
+    text_add(why, ", so new commits would be on one machine only");
+    for (const struct node *at = first(question->cluster); at != NULL; at = at->next) {
+        if (is_missed(question, at)) {
+            text_addf(why, "; %s does not stream", name_of(at));
+        }
+    }
+    text_add(why, "; wait for that, or see what `" CTL_NAME " list` advises");
+    return STOP_NOT_NOW;
 }
 
 /* The next primary archives what this one leaves, but it has only wal_keep_size of that. */
@@ -231,7 +270,8 @@ enum stop_answer stop_judge(const struct stop_question *question, struct text *w
 {
     /* Without a primary a node may not know the members, so the layout comes second. */
     static enum stop_answer (*const rules[])(const struct stop_question *, struct text *) = {
-        judge_cluster, judge_layout, judge_votes, judge_primary, judge_commits, judge_archive};
+        judge_cluster, judge_layout, judge_votes,  judge_primary,
+        judge_commits, judge_copies, judge_archive};
 
     for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
         const enum stop_answer answer = rules[i](question, why);

@@ -81,6 +81,36 @@ static void test_commits_must_go_on(void **state)
         "your own");
 }
 
+#define STARTING(more) "{name: n3, role: replica, state: starting, " more "},"
+
+static void test_the_only_replica_that_streams_waits_for_another_one(void **state)
+{
+    (void)state;
+    expect("n2", WITH(STARTING(UP)), "{}", STOP_NOT_NOW, "one machine only; n3 does not stream");
+    expect("n1", WITH(STARTING(UP)), "{}", STOP_NOT_NOW, "only one replica streams");
+    expect(
+        "n2", WITH("{name: n3, role: replica, state: in archive recovery, " UP "}"), "{}",
+        STOP_NOT_NOW, "only replica that streams");
+    expect(
+        "n2", WITH(WITNESS REPLICA("n3", "novote: true, fresh: true, leaving: true")), "{}",
+        STOP_NOT_NOW, "n3 does not stream");
+}
+
+static void test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica(void **state)
+{
+    (void)state;
+    expect("n3", WITH(STARTING(UP)), "{}", STOP_OK, "n1 stays");
+    expect("w", WITH(STARTING(UP) WITNESS), "{}", STOP_OK, "n1 stays");
+    expect("n2", WITH(WITNESS), "{}", STOP_OK, "n1 stays");
+    expect("n2", WITH(STARTING(UP ", tags: {nostream: true}")), "{}", STOP_OK, "n1 stays");
+    expect("n2", WITH(STARTING(UP) REPLICA("n4", UP)), "{}", STOP_OK, "n1 stays");
+    expect("n1", WITH(STARTING(UP) REPLICA("n4", UP)), "{}", STOP_OK, "takes over");
+    expect(
+        "n2",
+        "members: [" PRIMARY STARTING(UP) "{name: n2, role: replica, state: stopped, " UP "}]",
+        "{}", STOP_OK, "n1 stays");
+}
+
 static void test_the_archive_must_get_no_gap(void **state)
 {
     (void)state;
@@ -99,6 +129,8 @@ int main(void)
         cmocka_unit_test(test_only_voters_that_stay_make_the_majority),
         cmocka_unit_test(test_the_others_need_a_primary),
         cmocka_unit_test(test_commits_must_go_on),
+        cmocka_unit_test(test_the_only_replica_that_streams_waits_for_another_one),
+        cmocka_unit_test(test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica),
         cmocka_unit_test(test_the_archive_must_get_no_gap),
     };
 

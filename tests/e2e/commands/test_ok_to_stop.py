@@ -36,6 +36,20 @@ def test_no_second_node_may_stop_until_the_first_one_is_back(lab):
     lab.ctl("ok-to-stop", "--wait", on=other)
 
 
+def test_the_only_replica_that_streams_may_not_stop_until_the_other_one_does(lab):
+    primary, (broken, last) = lab.wait_for_primary(), lab.replicas()
+    lab.sql(primary, "ALTER ROLE replicator NOLOGIN")
+    try:
+        lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication"
+                         " WHERE application_name = %s", broken)
+        for name in (last, primary):
+            wait_for_no(lab, name, f"on one machine only; {broken} does not stream")
+        lab.ctl("ok-to-stop", "--wait", on=broken)
+    finally:
+        lab.sql(primary, "ALTER ROLE replicator LOGIN")
+    lab.ctl("ok-to-stop", "--wait", on=last)
+
+
 @pytest.mark.long
 def test_the_primary_may_not_stop_with_wal_that_only_it_can_archive(lab):
     lab.wait_until_archived()
