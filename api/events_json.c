@@ -279,7 +279,8 @@ static void put_candidates(json_t *event, const struct event_change *change)
 }
 
 static void put_loss(
-    json_t *event, const struct event_store *store, const struct event_change *change)
+    json_t *event, const struct event_store *store, const struct event_change *change,
+    struct story_kinds kinds)
 {
     const struct event_loss loss = event_loss_of(store, change);
     json_t *item = json_object();
@@ -297,7 +298,24 @@ static void put_loss(
     text_add(
         text, loss.acknowledged && !change->is_restore ? " (an operator has acknowledged this loss)"
                                                        : "");
+    if (!kinds.was_standby) {
+        story_add_unlogged(change, text);
+    }
     add_line(event, "Lost", sentence.data);
+}
+
+static void put_ended_work(json_t *event, const struct event_change *change)
+{
+    struct sentence sentence;
+
+    if (!story_has_ended_work(change)) {
+        return;
+    }
+    put(event, "ended_work", string(change->work.text));
+    text_addf(begin(&sentence), "%s, as seen seconds before", change->work.text);
+    add_line(event, "Ended", sentence.data);
+    story_add_invalid_indexes(change, begin(&sentence));
+    add_line(event, "Repair", sentence.data);
 }
 
 json_t *events_make_change(const struct show *show, const struct event_change *change)
@@ -337,8 +355,9 @@ json_t *events_make_change(const struct show *show, const struct event_change *c
     if (is_open) {
         put(event, "loss", json_null());
     } else {
-        put_loss(event, show->raft->events, change);
+        put_loss(event, show->raft->events, change, kinds);
     }
+    put_ended_work(event, change);
     if (kinds.was_standby && !kinds.is_standby) {
         add_line(
             event, "Missing",

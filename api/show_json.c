@@ -438,6 +438,26 @@ static void put_altered(json_t *item, const char *list)
     put(item, "alter_system", names);
 }
 
+/* An older primary tells nothing, and gets no such field. */
+static void put_long_work(json_t *item, const struct ha_member_view *member)
+{
+    const struct pg_long_work *told = &member->status.clients.long_work;
+    const bool is_known = member->fresh && told->state == PG_LONG_WORK_KNOWN;
+    json_t *work;
+
+    if (!member->leader || (member->known && told->state == PG_LONG_WORK_UNTOLD)) {
+        return;
+    }
+    work = new_object();
+    put_flag(work, "known", is_known);
+    if (is_known) {
+        put_number(work, "count", told->count);
+        put_number(work, "index_builds", told->index_count);
+        put_text(work, "text", told->text);
+    }
+    put(item, "long_work", work);
+}
+
 static json_t *make_member(const struct show *show, const struct ha_member_view *member)
 {
     const struct ha_status *status = &member->status;
@@ -480,6 +500,7 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
         status->clients.vip_here[0] != '\0') {
         put_text(item, "vip", status->clients.vip_here);
     }
+    put_long_work(item, member);
     put_if(item, "no_synchronous_replica", member->waits_for_none);
     put_last_suspension(item, show, status);
     if (!member->leader && !member->candidate) {

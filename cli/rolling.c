@@ -143,16 +143,18 @@ static int switch_over(struct ctl *ctl, const struct node *leader)
 
 static int restart_all(
     struct ctl *ctl, const struct selection *selection, const struct each_call *call,
-    bool switches_over)
+    const struct long_work_defer *defer, bool switches_over)
 {
     bool pending;
 
     for (uint32_t i = 0; i < selection->count; i++) {
         const struct node *member = selection->members[i];
-        const int status = switches_over && member_is_leader(member)
-                               ? switch_over(ctl, member)
-                               : restart_one(ctl, member, call);
+        int status = long_work_await(ctl, member_field(member, "name"), defer);
 
+        if (status == CTL_OK) {
+            status = switches_over && member_is_leader(member) ? switch_over(ctl, member)
+                                                               : restart_one(ctl, member, call);
+        }
         if (status != CTL_OK ||
             (i + 1 < selection->count && wait_for_replica(ctl, member, &pending) != CTL_OK)) {
             return stop_at(selection, i);
@@ -193,7 +195,9 @@ static bool waits_for_other_site(struct ctl *ctl, const struct node *leader)
     return pending;
 }
 
-int rolling_send(struct ctl *ctl, const struct selection *selection, const struct each_call *call)
+int rolling_send(
+    struct ctl *ctl, const struct selection *selection, const struct each_call *call,
+    const struct long_work_defer *defer)
 {
     struct selection ordered;
     struct selection again;
@@ -202,7 +206,7 @@ int rolling_send(struct ctl *ctl, const struct selection *selection, const struc
     int status;
 
     order(selection, &ordered);
-    status = restart_all(ctl, &ordered, call, false);
+    status = restart_all(ctl, &ordered, call, defer, false);
     if (status != CTL_OK || ordered.count < 2 ||
         !member_is_leader(ordered.members[ordered.count - 1])) {
         return status;
@@ -222,7 +226,7 @@ int rolling_send(struct ctl *ctl, const struct selection *selection, const struc
         "These replicas can take a lower value only now that the primary has it, and are restarted "
         "once more: %s\n",
         names);
-    return restart_all(ctl, &again, call, false);
+    return restart_all(ctl, &again, call, defer, false);
 }
 
 static int check_replicas(const struct node *cluster)
@@ -259,10 +263,11 @@ static int check_replicas(const struct node *cluster)
 
 int rolling_switch_over(
     struct ctl *ctl, const struct node *cluster, const struct selection *selection,
-    const struct each_call *call)
+    const struct each_call *call, const struct long_work_defer *defer)
 {
     struct selection ordered;
 
     order(selection, &ordered);
-    return check_replicas(cluster) == CTL_OK ? restart_all(ctl, &ordered, call, true) : CTL_FAILED;
+    return check_replicas(cluster) == CTL_OK ? restart_all(ctl, &ordered, call, defer, true)
+                                             : CTL_FAILED;
 }

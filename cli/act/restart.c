@@ -144,7 +144,7 @@ static int ask_time(struct restart *restart)
     if (restart->scheduled != NULL) {
         return schedule_parse(restart->scheduled, restart->scheduled_at);
     }
-    return restart->force || restart->switches_over
+    return restart->force || restart->switches_over || restart->defer.typed != NULL
                ? CTL_OK
                : schedule_ask("restart", restart->scheduled_at);
 }
@@ -185,6 +185,20 @@ static int check_switchover_helps(const struct restart *restart, const struct se
     return CTL_OK;
 }
 
+/* A restart that is scheduled meets other backups and other work. */
+static void warn_of_stop(
+    const struct restart *restart, const struct node *cluster, const struct selection *selection)
+{
+    for (uint32_t i = 0; i < selection->count && restart->scheduled_at[0] == '\0'; i++) {
+        if (member_is_leader(selection->members[i]) && !restart->force) {
+            switchover_warn_of_backup(cluster);
+        }
+        if (restart->defer.typed == NULL) {
+            long_work_warn(selection->members[i], !restart->force);
+        }
+    }
+}
+
 /* In the order in which users know the questions. The selection may be empty afterwards. */
 static int prepare(struct restart *restart, const struct node *cluster, struct selection *selection)
 {
@@ -203,11 +217,7 @@ static int prepare(struct restart *restart, const struct node *cluster, struct s
         return CTL_FAILED;
     }
     warn_of_operation(cluster, selection);
-    for (uint32_t i = 0; i < selection->count && !restart->force; i++) {
-        if (member_is_leader(selection->members[i]) && restart->scheduled_at[0] == '\0') {
-            switchover_warn_of_backup(cluster);
-        }
-    }
+    warn_of_stop(restart, cluster, selection);
     status = confirm(restart, selection);
     status = status != CTL_OK ? status : ask_version(restart);
     if (status == CTL_OK && restart->scheduled_at[0] != '\0' &&
@@ -295,10 +305,10 @@ static int send_restart(
         return status;
     }
     if (restart->switches_over) {
-        return rolling_switch_over(ctl, cluster, selection, &call);
+        return rolling_switch_over(ctl, cluster, selection, &call, &restart->defer);
     }
     return restart->scheduled_at[0] != '\0' ? each_send(ctl, selection, &call)
-                                            : rolling_send(ctl, selection, &call);
+                                            : rolling_send(ctl, selection, &call, &restart->defer);
 }
 
 static uint32_t count_with(const struct node *cluster, const char *flag)

@@ -3,6 +3,7 @@
 #define PGBATON_CLI_ACT_RESTART_H
 
 #include "base/when.h"
+#include "cli/long_work.h"
 #include "cli/select.h"
 
 struct restart {
@@ -14,6 +15,7 @@ struct restart {
     bool pending;
     bool force;
     bool switches_over;
+    struct long_work_defer defer;
     char version_answer[64];
     char scheduled_at[WHEN_SIZE]; /* "" for now. */
 };

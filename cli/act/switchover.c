@@ -288,7 +288,7 @@ static int ask_time(struct switchover *change, const struct node *cluster)
 
     if (change->scheduled != NULL) {
         status = schedule_parse(change->scheduled, change->scheduled_at);
-    } else if (change->planned && !change->options.force) {
+    } else if (change->planned && !change->options.force && change->defer.typed == NULL) {
         status = schedule_ask(change->action, change->scheduled_at);
     }
     if (status == CTL_OK && change->scheduled_at[0] != '\0' &&
@@ -361,6 +361,9 @@ static int prepare(struct ctl *ctl, struct switchover *change, const struct node
     }
     if (!change->options.force && change->scheduled_at[0] == '\0') {
         switchover_warn_of_backup(cluster);
+    }
+    if (change->scheduled_at[0] == '\0' && change->planned && change->defer.typed == NULL) {
+        long_work_warn(leader, !change->options.force);
     }
     return confirm(
         change, member_field(cluster, "scope"), leader == NULL ? "" : member_field(leader, "name"));
@@ -451,6 +454,7 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
         status = ctl_print(ctl);
     }
     status = status != CTL_OK ? status : prepare(ctl, change, cluster);
+    status = status != CTL_OK ? status : long_work_await(ctl, change->leader, &change->defer);
     if (status == CTL_OK) {
         status = change->without_quorum ? era_fail_over(ctl, change->candidate, &change->options)
                                         : send_change(ctl, change);
@@ -501,6 +505,9 @@ int switchover_parse_and_run(
     }
     if (change->planned && change->site != NULL && change->candidate != NULL) {
         (void)ctl_error("--site and --candidate exclude each other; give one of them");
+        return CTL_USAGE;
+    }
+    if (!long_work_parse(&change->defer, change->scheduled)) {
         return CTL_USAGE;
     }
     return run(ctl, call.words[0], change);

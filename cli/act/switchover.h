@@ -4,6 +4,7 @@
 
 #include "base/when.h"
 #include "cli/era.h"
+#include "cli/long_work.h"
 
 #define SWITCHOVER_NAME_SIZE 256
 
@@ -16,6 +17,7 @@ struct switchover {
     const char *candidate; /* As typed; NULL: not said; "": anybody. */
     const char *site;      /* As typed; NULL: not said. */
     const char *scheduled; /* As typed; NULL: not said. */
+    struct long_work_defer defer;
     char leader_answer[SWITCHOVER_NAME_SIZE];
     char candidate_answer[SWITCHOVER_NAME_SIZE];
     char scheduled_at[WHEN_SIZE]; /* "" for now. */

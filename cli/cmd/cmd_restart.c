@@ -22,12 +22,16 @@ int cmd_restart(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG(
             "switchover", 0, &restart.switches_over,
             "switch over in place of restarting the leader as it is, so that writes go on sooner"),
+        OPTION_VALUE("defer", 0, &restart.defer.typed, "SECONDS", LONG_WORK_PURPOSE),
         OPTION_FLAG("force", 0, &restart.force, "do not ask whether this is meant"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
     if (!call.ok) {
         return ctl_call_usage(&call, usage);
+    }
+    if (!long_work_parse(&restart.defer, restart.scheduled)) {
+        return CTL_USAGE;
     }
     return restart_run(ctl, (struct select_arguments){call.words, call.count}, &restart);
 }

@@ -5,6 +5,8 @@
 
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
+#include "cli/long_work.h"
+#include "cli/member.h"
 #include "cli/stop/judge.h"
 #include "conf/value.h"
 
@@ -12,7 +14,14 @@
 #define WAIT_MS  600000
 #define WHY_SIZE 4096
 
-static enum stop_answer ask(struct ctl *ctl, const char *name, char why[WHY_SIZE])
+struct answer {
+    enum stop_answer stop;
+    bool is_deferred;          /* Only long work speaks against the stop. */
+    const struct node *member; /* As GET /cluster has it; NULL: it is not known. */
+    char why[WHY_SIZE];
+};
+
+static void ask_cluster(struct ctl *ctl, const char *name, struct answer *answer)
 {
     static struct conf_dynamic dynamic; /* It is large. */
     struct node *cluster = NULL;
@@ -22,34 +31,65 @@ static enum stop_answer ask(struct ctl *ctl, const char *name, char why[WHY_SIZE
     struct text text;
     struct err err;
 
-    text_init(&text, why, WHY_SIZE);
+    *answer = (struct answer){.stop = STOP_NOT_NOW};
+    text_init(&text, answer->why, sizeof answer->why);
     if (ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK ||
         ctl_get(ctl, "/state", &state, NULL, &err) != STATUS_OK ||
         ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
         text_add(&text, err.text);
-        return STOP_NOT_NOW;
+        return;
     }
     problems_init(&problems);
     conf_dynamic_read(&dynamic, &ctl->tree, config, &problems);
-    return stop_judge(&(struct stop_question){name, cluster, state, &dynamic}, &text);
+    answer->stop = stop_judge(&(struct stop_question){name, cluster, state, &dynamic}, &text);
+    answer->member = member_find(cluster, name);
 }
 
-static int await_yes(struct ctl *ctl, const char *name, uint64_t limit_ms)
+static void ask(struct ctl *ctl, const char *name, bool defers, struct answer *answer)
 {
-    struct await await = await_begin(ctl, limit_ms, POLL_MS);
+    enum long_work_answer work;
     char why[WHY_SIZE];
-    enum stop_answer answer = ask(ctl, name, why);
+    struct text text;
 
-    while (answer == STOP_NOT_NOW && limit_ms > 0 && await_more(&await)) {
-        await_tell(&await, "Waiting: %s.", why);
-        answer = ask(ctl, name, why);
+    ask_cluster(ctl, name, answer);
+    if (answer->stop != STOP_OK || !defers) {
+        return;
     }
-    text_flatten(why);
-    if (answer != STOP_OK) {
-        (void)printf("Do not stop %s: %s.\n", name, why);
+    text_init(&text, why, sizeof why);
+    work = long_work_ask(ctl, answer->member, &text);
+    if (work != LONG_WORK_NONE) {
+        answer->stop = work == LONG_WORK_RUNS ? STOP_NOT_NOW : STOP_NEVER;
+        answer->is_deferred = true;
+        text_copy_short(answer->why, sizeof answer->why, why);
+    }
+}
+
+/* The time of --wait counts anew after long work, so a short trouble does not end a long wait. */
+static int await_yes(
+    struct ctl *ctl, const char *name, uint64_t limit_ms, const struct long_work_defer *defer)
+{
+    struct await for_cluster = await_begin(ctl, limit_ms, POLL_MS);
+    struct await for_work = await_begin(ctl, defer->limit_ms, LONG_WORK_POLL_MS);
+    struct answer answer;
+
+    ask(ctl, name, defer->typed != NULL, &answer);
+    while (answer.stop == STOP_NOT_NOW &&
+           await_more(answer.is_deferred ? &for_work : &for_cluster)) {
+        if (answer.is_deferred) {
+            await_extend(&for_cluster);
+        }
+        await_tell(&for_cluster, "Waiting: %s.", answer.why);
+        ask(ctl, name, defer->typed != NULL, &answer);
+    }
+    text_flatten(answer.why);
+    if (answer.stop != STOP_OK) {
+        (void)printf("Do not stop %s: %s.\n", name, answer.why);
         return CTL_FAILED;
     }
-    (void)printf("%s may stop: %s.\n", name, why);
+    (void)printf("%s may stop: %s.\n", name, answer.why);
+    if (defer->typed == NULL) {
+        long_work_warn(answer.member, true);
+    }
     return CTL_OK;
 }
 
@@ -58,9 +98,11 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
     const char *name = ctl->settings.own_name;
     const char *timeout = NULL;
     bool waits = false;
+    struct long_work_defer defer = {.typed = NULL};
     const struct options_spec specs[] = {
         OPTION_FLAG("wait", 0, &waits, "ask again until the answer is yes"),
         OPTION_VALUE("timeout", 0, &timeout, "SECONDS", "how long --wait asks; 600 by default"),
+        OPTION_VALUE("defer", 0, &defer.typed, "SECONDS", LONG_WORK_PURPOSE),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     int64_t limit_ms = waits ? WAIT_MS : 0;
@@ -72,6 +114,9 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
         (void)ctl_error("--timeout %s: give a number of seconds above 0, and --wait", timeout);
         return CTL_USAGE;
     }
+    if (!long_work_parse(&defer, NULL)) {
+        return CTL_USAGE;
+    }
     if (call.count == 1) {
         name = call.words[0];
     }
@@ -80,5 +125,5 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
             "the settings name no node; run this on the node with sudo, or name a member");
         return CTL_USAGE;
     }
-    return await_yes(ctl, name, (uint64_t)limit_ms);
+    return await_yes(ctl, name, (uint64_t)limit_ms, &defer);
 }

@@ -119,6 +119,10 @@ void event_merge_change(struct event_store *store, const struct event_change *ch
         known->wait = change->wait;
         touch(store, &known->head, is_own);
     }
+    if (change->work.rank > known->work.rank) {
+        known->work = change->work;
+        touch(store, &known->head, is_own);
+    }
     if (change->is_restore && !known->is_restore) {
         known->is_restore = true;
         known->restored_timeline = change->restored_timeline;

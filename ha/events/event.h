@@ -123,6 +123,13 @@ struct event_wait {
     bool lasts; /* Nobody has seen its end. */
 };
 
+/* The long work that was last seen on the old primary. Its own node has the highest rank. */
+struct event_work {
+    uint64_t rank; /* 0: no witness knows. */
+    uint32_t index_count;
+    char text[PG_TEXT_SIZE]; /* As in struct pg_long_work; "": there was none. */
+};
+
 /* What the user's command on_event was told of a change. The numbers are stored, and the higher one
  * stays. */
 enum event_told {
@@ -151,6 +158,7 @@ struct event_change {
     struct event_testimony testimony;
     struct event_choice choice;
     struct event_wait wait;
+    struct event_work work;
 };
 
 /* The kinds of notes on which the code depends. Programs read these words. */

@@ -64,6 +64,9 @@ static const struct field change_fields[] = {
     FIELD_UINT("choice.last", struct event_change, choice.last_lsn),
     FIELD_UINT("wait", struct event_change, wait.ms),
     FIELD_BOOL("wait.lasts", struct event_change, wait.lasts),
+    FIELD_UINT("work", struct event_change, work.rank),
+    FIELD_UINT("work.indexes", struct event_change, work.index_count),
+    FIELD_TEXT("work.text", struct event_change, work.text),
 };
 static const struct field_table change_table = FIELD_TABLE("change", change_fields);
 

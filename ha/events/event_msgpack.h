@@ -9,7 +9,8 @@
 #include "base/status.h"
 #include "ha/events/event.h"
 
-#define EVENT_BYTES_MAX ((size_t)1 << 19) /* A full store fits into this. */
+/* A full store fits into this. All releases take a frame of 1 MiB, and a file of 2 MiB. */
+#define EVENT_BYTES_MAX ((size_t)640 << 10)
 
 #define EVENT_FILE_NAME      "events"              /* In raft.data_dir. */
 #define EVENT_FILE_BYTES_MAX (4 * EVENT_BYTES_MAX) /* A newer version may keep more. */

@@ -18,6 +18,7 @@
 #include "ha/ha_impl.h"
 
 #define WORTH_A_NOTE_MS 1000
+#define WORK_COUNTS_MS  10000 /* Work that was last seen earlier may have ended by itself. */
 
 /* The rank of an outage has the class of its witness, its length, and a part of the witness's id.
  */
@@ -76,6 +77,35 @@ static uint64_t find_beginning(const struct recorder *recorder, const struct ha 
     return has_told ? ha->now_ms : recorder->alive_ms;
 }
 
+/* A primary that stops knows nothing of its sessions any more, so its last word is kept. */
+static void see_work(struct recorder *recorder, const struct ha *ha)
+{
+    const struct pg_long_work *work =
+        &ha_known_status(ha, ha->cluster.last.node)->clients.long_work;
+
+    if (work->state != PG_LONG_WORK_KNOWN) {
+        return;
+    }
+    if (work->count != 0 || recorder->work.count != 0) {
+        recorder->work = *work;
+    }
+    recorder->work_ms = ha->now_ms;
+}
+
+static void keep_work(struct recorder *recorder, const struct ha *ha)
+{
+    struct event_change *open = &recorder->store.open;
+    const uint64_t class = open->from_node == ha->self ? 2 : 1;
+
+    if (recorder->outage.saw_start && recorder->work_ms != 0 &&
+        time_since(recorder->outage.since_ms, recorder->work_ms) < WORK_COUNTS_MS) {
+        open->work.rank = class << LENGTH_SHIFT | (ha->self & WITNESS_MASK);
+        open->work.index_count = recorder->work.index_count;
+        text_copy_cut(open->work.text, sizeof open->work.text, recorder->work.text);
+    }
+    recorder->work_ms = 0;
+}
+
 static void open_change(
     struct recorder *recorder, const struct ha *ha, const struct cluster_grant *from)
 {
@@ -92,6 +122,7 @@ static void open_change(
     text_copy_cut(open->from, sizeof open->from, from->name);
     open->outage.since_wall_ms = time_since(ha->wall_ms, time_since(ha->now_ms, since_ms));
     open->outage.is_minimum = !saw_start;
+    keep_work(recorder, ha);
 }
 
 static uint64_t find_duration(const struct recorder *recorder, const struct ha *ha)
@@ -280,6 +311,7 @@ void recorder_look(struct recorder *recorder, const struct ha *ha)
         recorder->served_epoch = ha->cluster.epoch;
         recorder->refusing = recorder->alive_ms == find_last_sign(ha) ? recorder->refusing : 0;
         recorder->alive_ms = find_last_sign(ha);
+        see_work(recorder, ha);
     }
     waits_look(recorder, ha);
     requests_look(recorder, ha);

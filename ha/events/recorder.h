@@ -35,6 +35,9 @@ struct recorder {
     uint64_t refusing;     /* The port of this node has refused a connection since then. */
     struct recorder_outage outage;
 
+    struct pg_long_work work; /* What that primary last knew of its long work, ... */
+    uint64_t work_ms;         /* ... and when; 0: it has not told it. */
+
     uint64_t waiting_epoch; /* The commits of this new primary have not been acknowledged yet ... */
     uint64_t waiting_ms;    /* ... since it began to serve. */
     uint64_t waited_until_ms; /* When the newest primary had its first commit. */

@@ -294,3 +294,49 @@ void story_add_loss(const struct event_change *change, struct event_loss loss, s
     }
     text_addf(out, "; %s counts them when it is rewound or rebuilt", change->from);
 }
+
+/* True if PostgreSQL has ended without a shutdown checkpoint. */
+static bool has_crashed(const struct event_change *change)
+{
+    const enum event_cause cause = story_cause(change);
+
+    return cause == EVENT_CAUSE_DIED || cause == EVENT_CAUSE_KILLED ||
+           cause == EVENT_CAUSE_REBOOTED || cause == EVENT_CAUSE_GUARD ||
+           (change->testimony.was_fenced && !change->testimony.was_suspended);
+}
+
+/* They are in no WAL, so only a server that runs on, or restarts cleanly in place, keeps them. */
+void story_add_unlogged(const struct event_change *change, struct text *out)
+{
+    if (change->outage.kept_serving) {
+        return;
+    }
+    if (!text_equal(change->from, change->to) || change->restored_timeline != 0) {
+        text_add(out, ". Unlogged tables, if you have any, were emptied");
+    } else if (story_cause(change) != EVENT_CAUSE_RESTART) {
+        text_add(out, ". Unlogged tables, if you have any, may have been emptied");
+    }
+}
+
+/* A primary that was only frozen or not heard may get a new epoch with all its sessions. */
+bool story_has_ended_work(const struct event_change *change)
+{
+    const enum event_cause cause = story_cause(change);
+
+    if (change->work.text[0] == '\0' || change->head.id == 0 || change->outage.kept_serving) {
+        return false;
+    }
+    return !text_equal(change->from, change->to) || has_crashed(change) ||
+           causes[cause].is_planned || cause == EVENT_CAUSE_BY_HAND || cause == EVENT_CAUSE_UNFIT;
+}
+
+void story_add_invalid_indexes(const struct event_change *change, struct text *out)
+{
+    if (change->work.index_count > 0) {
+        text_add(
+            out, "an index whose concurrent build was ended stays invalid, and IF NOT EXISTS does "
+                 "not build it again. In that database, run `SELECT indexrelid::regclass FROM "
+                 "pg_index WHERE NOT indisvalid`. Remove that index with DROP INDEX CONCURRENTLY, "
+                 "and repeat the statement");
+    }
+}

@@ -51,6 +51,16 @@ void story_add_candidate(
 /* What was lost, or why nothing was. `change` is NULL for a loss that no change explains. */
 void story_add_loss(const struct event_change *change, struct event_loss loss, struct text *out);
 
+/* Adds a sentence to that line if the change has emptied the unlogged tables, or may have. Nobody
+ * has looked whether there are any. */
+void story_add_unlogged(const struct event_change *change, struct text *out);
+
+/* True if the old primary had long work, and its sessions have not outlived the change. */
+bool story_has_ended_work(const struct event_change *change);
+
+/* What to do about the indexes that this work was building; nothing if there were none. */
+void story_add_invalid_indexes(const struct event_change *change, struct text *out);
+
 /* "2026-08-01 03:00:30 UTC" */
 void story_add_time(uint64_t wall_ms, struct text *out);
 

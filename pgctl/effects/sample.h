@@ -18,6 +18,7 @@
 #define SAMPLE_DATABASES_MAX 24 /* Those with the most sessions. */
 #define SAMPLE_GROUPS_MAX    128
 #define SAMPLE_ERRORS_MAX    64
+#define SAMPLE_JOBS_MAX      4
 
 /* The lines of the log that agree in all but their pid. */
 struct sample_error {
@@ -73,6 +74,32 @@ struct sample_database {
     struct sample_blocker blocker;
 };
 
+/* The query has these numbers, and sorts by them. */
+enum sample_job_kind {
+    SAMPLE_JOB_CREATE_INDEX, /* These two run CONCURRENTLY, and leave an invalid index if ended. */
+    SAMPLE_JOB_REINDEX,
+    SAMPLE_JOB_TRANSACTION, /* It has written. */
+    SAMPLE_JOB_STATEMENT,
+    SAMPLE_JOB_KINDS,
+};
+
+/* One session with long work. */
+struct sample_job {
+    enum sample_job_kind kind;
+    char database[SAMPLE_NAME_SIZE];
+    char role[SAMPLE_NAME_SIZE];
+    int32_t pid;
+    uint64_t age_ms;
+};
+
+/* What a stop of the server would end. No finding is made of it. */
+struct sample_work {
+    uint32_t count; /* These two also count the sessions that `jobs` has no room for. */
+    uint32_t index_count;
+    uint32_t job_count;
+    struct sample_job jobs[SAMPLE_JOBS_MAX]; /* By kind, and then the oldest first. */
+};
+
 struct sample {
     uint64_t now_ms;
     bool is_primary;
@@ -85,6 +112,7 @@ struct sample {
     uint32_t group_count;
     struct sample_group groups[SAMPLE_GROUPS_MAX];
     struct sample_log log;
+    struct sample_work work;
 };
 
 #endif

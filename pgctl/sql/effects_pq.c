@@ -18,13 +18,18 @@ enum {
     ROW_SERVER,
     ROW_DATABASE,
     ROW_GROUP,
+    ROW_JOB,
 };
 
-_Static_assert(SAMPLE_DATABASES_MAX == 24 && SAMPLE_GROUPS_MAX == 128, "see the LIMITs below");
+_Static_assert(
+    SAMPLE_DATABASES_MAX == 24 && SAMPLE_GROUPS_MAX == 128 && SAMPLE_JOBS_MAX == 4,
+    "see the LIMITs below");
+
+static const char time_limits[] =
+    "SET LOCAL lock_timeout = '100ms'; SET LOCAL statement_timeout = '700ms';";
 
 static const char head_format[] =
-    "SET LOCAL lock_timeout = '100ms'; SET LOCAL statement_timeout = '700ms';"
-    " WITH given (span, next_xid, bulk) AS (VALUES ('%llu ms'::pg_catalog.interval,"
+    "%s WITH given (span, next_xid, bulk) AS (VALUES ('%llu ms'::pg_catalog.interval,"
     " %llu::pg_catalog.int8, %s)),"
     " counted AS (SELECT oid, datname, %s FROM pg_catalog.pg_database WHERE NOT datistemplate),";
 
@@ -38,15 +43,17 @@ static const char counters[] =
 
 static const char no_counters[] = "0 AS commits, 0 AS rollbacks, 0 AS written, 0 AS read";
 
+static const char processes[] =
+    "process AS MATERIALIZED (SELECT *, pg_catalog.now() OPERATOR(pg_catalog.-)"
+    " greatest(query_start, xact_start) AS age FROM pg_catalog.pg_stat_get_activity(NULL))";
+
 /*
  * A session is working (w), blocked (b), slow (s) or lengthy (l), see struct sample_group. A
  * procedure that commits begins a transaction each time, so its age counts from there. Programs
  * wait for advisory locks on purpose, and so does CREATE INDEX CONCURRENTLY for transactions.
  */
 static const char sessions[] =
-    "process AS MATERIALIZED (SELECT *, pg_catalog.now() OPERATOR(pg_catalog.-)"
-    " greatest(query_start, xact_start) AS age FROM pg_catalog.pg_stat_get_activity(NULL)),"
-    " client AS MATERIALIZED (SELECT pid, datid, usesysid, age, wait_event_type, wait_event,"
+    "client AS MATERIALIZED (SELECT pid, datid, usesysid, age, wait_event_type, wait_event,"
     " coalesce(client_hostname, pg_catalog.host(client_addr), '[local]') AS address,"
     " (pg_catalog.now() OPERATOR(pg_catalog.-) backend_start) OPERATOR(pg_catalog.<) span AS"
     " fresh,"
@@ -115,6 +122,43 @@ static const char rows[] =
     " FROM client JOIN counted ON oid OPERATOR(pg_catalog.=) datid GROUP BY 2, usesysid, 4 ORDER"
     " BY 6 DESC LIMIT 128)";
 
+/*
+ * Long work is a client's statement that has run for a minute, or a transaction of that age that
+ * has written and still sends statements, as a migration does. An index that is built CONCURRENTLY
+ * counts after a second, because its damage does not depend on its age. Its progress has the
+ * command 2 or 4, and its transactions are younger than its statement.
+ *
+ * Autovacuum, replication and pg_basebackup are no client backends. Other backups are known by
+ * their names, or by their wait for the archive. A session that waits for an advisory lock has not
+ * begun its work, and may be a spare worker that waits for ever.
+ */
+static const char jobs[] =
+    "(SELECT 3, datname::pg_catalog.text, pg_catalog.pg_get_userbyid(usesysid)::pg_catalog.text,"
+    " NULL, NULL, kind, pid, (extract(epoch FROM lasted) OPERATOR(pg_catalog.*)"
+    " 1000)::pg_catalog.int8, pg_catalog.count(*) OVER (),"
+    " pg_catalog.count(*) FILTER (WHERE kind OPERATOR(pg_catalog.<) 2) OVER (), 0, 0"
+    " FROM (SELECT p.pid, p.datid, usesysid, pg_catalog.now() OPERATOR(pg_catalog.-)"
+    " least(query_start, xact_start) AS lasted,"
+    " CASE WHEN param1 OPERATOR(pg_catalog.=) 2 THEN 0 WHEN param1 OPERATOR(pg_catalog.=) 4 THEN 1"
+    " WHEN backend_xid IS NOT NULL THEN 2 ELSE 3 END AS kind"
+    " FROM process p LEFT JOIN pg_catalog.pg_stat_get_progress_info('CREATE INDEX') b"
+    " ON b.pid OPERATOR(pg_catalog.=) p.pid"
+    " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'"
+    " AND CASE WHEN state OPERATOR(pg_catalog.=) 'active' THEN backend_xid IS NOT NULL"
+    " OR ((pg_catalog.now() OPERATOR(pg_catalog.-) query_start) OPERATOR(pg_catalog.>=)"
+    " CASE WHEN param1 IS NULL THEN '1 min' ELSE '1 s' END::pg_catalog.interval"
+    " AND coalesce(wait_event, '') OPERATOR(pg_catalog.<>) ALL"
+    " ('{advisory,BackupWaitWalArchive}'::pg_catalog.text[]))"
+    " ELSE backend_xid IS NOT NULL AND (pg_catalog.now() OPERATOR(pg_catalog.-) state_change)"
+    " OPERATOR(pg_catalog.<) '30 s'::pg_catalog.interval END"
+    " AND NOT pg_catalog.starts_with(application_name, 'pgBackRest')"
+    " AND application_name OPERATOR(pg_catalog.<>) ALL"
+    " ('{pgbaton,pg_dump,pg_dumpall,barman_backup}'::pg_catalog.text[])) AS job"
+    " JOIN pg_catalog.pg_database d ON d.oid OPERATOR(pg_catalog.=) datid"
+    " WHERE lasted OPERATOR(pg_catalog.>=)"
+    " CASE WHEN kind OPERATOR(pg_catalog.<) 2 THEN '1 s' ELSE '1 min' END::pg_catalog.interval"
+    " ORDER BY kind, lasted DESC LIMIT 4)";
+
 /* The numbers are those of enum change_kind. A row that was altered has a new xmin. */
 static const char changes_query[] =
     "SET LOCAL lock_timeout = '100ms';"
@@ -147,10 +191,15 @@ void effects_pq_sample_query(
     const struct effects_pq *memory, struct effects_pq_options options, struct text *text)
 {
     text_addf(
-        text, head_format, (unsigned long long)options.span_ms,
+        text, head_format, time_limits, (unsigned long long)options.span_ms,
         (unsigned long long)memory->next_xid, options.writes_bulk ? "true" : "false",
         options.with_counters ? counters : no_counters);
-    text_addf(text, " %s %s %s", sessions, locks, rows);
+    text_addf(text, " %s, %s %s %s UNION ALL %s", processes, sessions, locks, rows, jobs);
+}
+
+void effects_pq_work_query(struct text *text)
+{
+    text_addf(text, "%s WITH %s %s", time_limits, processes, jobs);
 }
 
 static const char *read_text(const struct sql_result *result, uint32_t row, uint32_t index)
@@ -210,9 +259,31 @@ static void read_group(const struct sql_result *result, uint32_t row, struct sam
     group->lengthy = (uint32_t)read_number(result, row, COLUMN_NUMBER + 5);
 }
 
+void effects_pq_read_work(const struct sql_result *result, struct sample_work *work)
+{
+    work->count = work->index_count = work->job_count = 0;
+    for (uint32_t row = 0; row < result->row_count && work->job_count < SAMPLE_JOBS_MAX; row++) {
+        const uint64_t kind = read_number(result, row, COLUMN_NUMBER);
+        struct sample_job *job = &work->jobs[work->job_count];
+
+        if (read_number(result, row, COLUMN_KIND) != ROW_JOB || kind >= SAMPLE_JOB_KINDS) {
+            continue;
+        }
+        job->kind = (enum sample_job_kind)kind;
+        text_copy_cut(job->database, sizeof job->database, read_text(result, row, 0));
+        text_copy_cut(job->role, sizeof job->role, read_text(result, row, 1));
+        job->pid = (int32_t)read_number(result, row, COLUMN_NUMBER + 1);
+        job->age_ms = read_number(result, row, COLUMN_NUMBER + 2);
+        work->count = (uint32_t)read_number(result, row, COLUMN_NUMBER + 3);
+        work->index_count = (uint32_t)read_number(result, row, COLUMN_NUMBER + 4);
+        work->job_count++;
+    }
+}
+
 void effects_pq_read_sample(
     struct effects_pq *memory, const struct sql_result *result, struct sample *sample)
 {
+    effects_pq_read_work(result, &sample->work);
     sample->database_count = sample->group_count = 0;
     for (uint32_t row = 0; row < result->row_count; row++) {
         const uint64_t kind = read_number(result, row, COLUMN_KIND);

@@ -28,9 +28,13 @@ struct effects_pq_options {
 void effects_pq_sample_query(
     const struct effects_pq *memory, struct effects_pq_options options, struct text *text);
 
-/* Sets the groups, the databases and the numbers of transactions in `sample`. */
+/* Sets the groups, the databases, the long work and the numbers of transactions in `sample`. */
 void effects_pq_read_sample(
     struct effects_pq *memory, const struct sql_result *result, struct sample *sample);
+
+/* Only the long work, which is a small part of a sample. */
+void effects_pq_work_query(struct text *text);
+void effects_pq_read_work(const struct sql_result *result, struct sample_work *work);
 
 /* `with_files` is for the time after a reload. Earlier, the files may say what is not in effect. */
 void effects_pq_changes_query(bool with_files, struct text *text);

@@ -62,6 +62,8 @@ static void test_the_best_witness_of_each_part_stays_in_any_order(void **state)
 
     (void)state;
     first.choice.rank = 5;
+    first.work = (struct event_work){.rank = 2, .text = "an index"};
+    second.work = (struct event_work){.rank = 1, .text = "another one"};
     second.outage = (struct event_outage){.rank = 5, .duration_ms = 1234};
     second.testimony = (struct event_testimony){.rank = 1, .cause = EVENT_CAUSE_KILLED};
     event_merge_change(&store, &first, true);
@@ -75,6 +77,7 @@ static void test_the_best_witness_of_each_part_stays_in_any_order(void **state)
         assert_int_equal(one->changes[0].choice.proof, EVENT_PROOF_ALL_WAL);
         assert_int_equal(one->changes[0].outage.duration_ms, 1234);
         assert_int_equal(story_cause(&one->changes[0]), EVENT_CAUSE_KILLED);
+        assert_string_equal(one->changes[0].work.text, "an index");
         assert_false(one->has_unsent);
     }
     store.is_unsaved = false;
@@ -173,6 +176,7 @@ static void fill_change(struct event_change *change)
     FILL(change->outage.detail);
     FILL(change->outage.obstacle);
     FILL(change->testimony.detail);
+    FILL(change->work.text);
     change->choice.count = CLUSTER_MEMBERS_MAX;
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         change->choice.candidates[i].lsn = change->choice.candidates[i].lag_bytes = UINT64_MAX;

@@ -233,6 +233,41 @@ static void test_a_switchover_and_a_crash_prove_that_nothing_is_lost(void **stat
     assert_int_equal(loss(), EVENT_LOSS_NONE);
 }
 
+static void tell_work(enum pg_long_work_state known, const char *text)
+{
+    struct pg_long_work *work = &lab_node(lab, old)->pg.facts.clients.long_work;
+
+    *work = (struct pg_long_work){.state = known, .count = text[0] != '\0'};
+    work->index_count = work->count;
+    text_copy_cut(work->text, sizeof work->text, text);
+    run(TTL_MS);
+}
+
+static void test_the_others_know_the_long_work_of_a_lost_primary(void **state)
+{
+    (void)state;
+    tell_work(PG_LONG_WORK_KNOWN, "an index");
+    tell_work(PG_LONG_WORK_UNKNOWN, "");
+    lab_power_off(lab, old);
+    run(3 * TTL_MS);
+    assert_true(story_has_ended_work(newest()));
+    assert_string_equal(newest()->work.text, "an index");
+    assert_int_equal(newest()->work.index_count, 1);
+}
+
+static void test_work_that_is_done_or_was_seen_long_ago_was_not_ended_by_a_change(void **state)
+{
+    for (int is_done = 0; is_done < 2; is_done++) {
+        (void)set_up(state);
+        tell_work(PG_LONG_WORK_KNOWN, "an index");
+        tell_work(is_done ? PG_LONG_WORK_KNOWN : PG_LONG_WORK_UNKNOWN, "");
+        run(is_done ? 0 : 10 * TTL_MS);
+        lab_switchover(lab, first, old, second, 99);
+        run(3 * TTL_MS);
+        assert_false(story_has_ended_work(newest()));
+    }
+}
+
 static void test_an_outage_keeps_its_beginning_and_its_reason_over_restarts(void **state)
 {
     (void)state;
@@ -547,6 +582,8 @@ int main(void)
             test_a_failover_is_not_credited_to_a_request_that_was_only_pending, set_up),
         cmocka_unit_test_setup(
             test_a_switchover_that_fails_is_told_without_the_node_that_was_asked, set_up),
+        cmocka_unit_test_setup(test_the_others_know_the_long_work_of_a_lost_primary, set_up),
+        cmocka_unit_test(test_work_that_is_done_or_was_seen_long_ago_was_not_ended_by_a_change),
         cmocka_unit_test_setup(test_acts_that_repeat_are_one_event, set_up),
     };
 

@@ -5,12 +5,14 @@
 #include "pgctl/local/monitor/effects_uv.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/act.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_copy_log_sys.h"
+#include "pgctl/effects/long_work.h"
 #include "pgctl/effects/tell.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
@@ -23,6 +25,7 @@
 #define EARLY_MS       100   /* A tick may come a little early. */
 #define LOST_MS        10000 /* The query of a session that was closed gets no answer. */
 #define STALE_MS       20000 /* Without a sample for this long, no finding stands. */
+#define WORK_STALE_MS  10000 /* An older look at the long work says nothing. */
 #define COUNTERS_MS    30000 /* After the statistics collector has not answered, it is left alone. */
 #define BULK_BYTES_MS  1000  /* Of WAL. */
 #define QUERY_CANCELED "57014"
@@ -45,6 +48,7 @@ struct effects {
     struct past past;
     enum effect_kind logged; /* The worst one. */
     uint64_t outage_ms;      /* See tell_outage(). */
+    uint64_t work_ms;        /* When the long work was last seen. */
 
     uint64_t changes_ms;
     uint64_t changes_lsn;
@@ -53,6 +57,49 @@ struct effects {
     struct changes changes;
 };
 LOCAL_STATE(effects);
+
+/* --- Long work. --- */
+
+/* NULL: it is not known. A server in recovery has none, because its clients cannot write. */
+static void tell_work(struct local *local, const struct sample_work *work)
+{
+    struct pg_long_work told = {.state = work != NULL ? PG_LONG_WORK_KNOWN : PG_LONG_WORK_UNKNOWN};
+
+    if (work != NULL && !local->facts.in_recovery) {
+        told.count = work->count;
+        told.index_count = work->index_count;
+        long_work_describe(work, told.text, sizeof told.text);
+    }
+    local->effects->work_ms = work != NULL ? clock_boot_ms() : 0;
+    if (memcmp(&told, &local->facts.clients.long_work, sizeof told) != 0) {
+        local->facts.clients.long_work = told;
+        local_flush(local);
+    }
+}
+
+static void on_work(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    local->effects->asked_ms = 0;
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("it is not known which long work runs: %s", result->text);
+        return;
+    }
+    effects_pq_read_work(result, &local->effects->sample.work);
+    tell_work(local, &local->effects->sample.work);
+}
+
+static void ask_work(struct local *local)
+{
+    char query[EFFECTS_PQ_QUERY_SIZE];
+    struct text text;
+
+    text_init(&text, query, sizeof query);
+    effects_pq_work_query(&text);
+    ASSERT(!text_overflowed(&text));
+    local->effects->asked_ms = watch_ask(local, query, on_work) ? clock_boot_ms() : 0;
+}
 
 /* --- The verdict. --- */
 
@@ -98,6 +145,7 @@ static void judge(struct local *local)
     uint32_t count;
     bool lacks_writes;
 
+    tell_work(local, &effects->sample.work);
     effects->sample.now_ms = clock_boot_ms();
     effects->sample.is_primary = !local->facts.in_recovery;
     effects->sample.log.is_read = can_count(effects);
@@ -185,8 +233,9 @@ static bool is_idle(const struct local *local)
 {
     const struct effects *effects = local->effects;
 
-    return effects->sample.group_count == 0 && effects->sample.log.count == 0 &&
-           effects->sample.committed == 0 && effects->lsn == local->facts.position.lsn &&
+    return effects->sample.group_count == 0 && effects->sample.work.count == 0 &&
+           effects->sample.log.count == 0 && effects->sample.committed == 0 &&
+           effects->lsn == local->facts.position.lsn &&
            effects->session_count == local->up.memory.session_count &&
            effects->conf_wall_ms == local->up.memory.conf_load_wall_ms &&
            effects->counters_failed_ms == 0;
@@ -258,7 +307,7 @@ static enum status work_read(struct job *job, struct err *err)
 
 static bool may_ask(const struct local *local)
 {
-    return local->watch_up && local->facts.sql_ok && !local->busy && !local->up.is_locked &&
+    return local->watch_up && local->facts.sql_ok && !local->up.is_locked &&
            !local->facts.freeze.is_frozen && !local_is_in_haste(local);
 }
 
@@ -285,9 +334,11 @@ static void after_read(struct local *local, struct job *job)
     effects->place = args->place;
     effects->source = args->source;
     effects->sample.log = args->log;
-    if (may_ask(local)) {
+    if (may_ask(local) && !local->busy) {
         ask_sample(local);
         ask_changes(local);
+    } else if (may_ask(local) && local->action.kind == PG_ACTION_PREPARE_STOP) {
+        ask_work(local); /* That may take minutes, and work that ends meanwhile is not cut off. */
     }
 }
 
@@ -302,6 +353,9 @@ void effects_tick(struct local *local)
         record_outage(local, NULL);
         problem_tell(local, TOPIC_EFFECTS, NULL);
         effects->sample.log.count = 0;
+    }
+    if (effects->work_ms == 0 || time_has_lasted(effects->work_ms, WORK_STALE_MS, now_ms)) {
+        tell_work(local, NULL);
     }
     if (effects->is_reading || time_since(now_ms, effects->read_ms) < SAMPLE_EVERY_MS - EARLY_MS ||
         (effects->asked_ms != 0 && time_since(now_ms, effects->asked_ms) < LOST_MS)) {
@@ -330,6 +384,8 @@ struct ended_process effects_ended(const struct local *local, uint64_t span_ms)
 void effects_forget(struct local *local)
 {
     local->effects->asked_ms = local->effects->lsn = local->effects->memory.next_xid = 0;
+    local->effects->work_ms = 0;
+    local->facts.clients.long_work = (struct pg_long_work){.state = PG_LONG_WORK_UNKNOWN};
     record_outage(local, NULL);
     problem_tell(local, TOPIC_EFFECTS, NULL);
 }

@@ -243,7 +243,7 @@ def test_a_new_postgresql_is_restarted_without_a_reboot(site):
     before = site.starts()
     site.publish_postgresql()
     with site.changes_of_primary(1):
-        site.play()
+        site.play("-e", "pgbaton_defer_seconds=60")
     assert not site.reboots and not before & site.starts()
     assert all(site.version(name, "postgresql-15").endswith("+new") for name in NAMES)
 
@@ -255,6 +255,28 @@ def test_a_second_run_a_check_and_a_wrong_variable_restart_nothing(site):
         assert site.play("--check", "-e", "pgbaton_reboot=always").count("needs: reboot") == 3
         assert "if_needed" in site.play("-e", "pgbaton_reboot=yes", status=2)
     assert not site.reboots and site.starts() == before
+
+
+def test_the_play_leaves_a_primary_alone_that_builds_an_index_for_too_long(site):
+    primary = site.wait_until_whole()[-1]
+    assert "whole" in site.play("-e", "pgbaton_defer_seconds=1h", status=2)
+    site.sql(primary, """
+        CREATE TABLE slow AS SELECT 600 AS seconds;
+        CREATE FUNCTION slowly(int) RETURNS text IMMUTABLE AS 'SELECT pg_sleep($1)::text'
+        LANGUAGE sql""")
+    build = site.machines[primary].popen(
+        *one_server.AS_POSTGRES, *one_server.PSQL, "shop",
+        "-c", "CREATE INDEX CONCURRENTLY ON slow (slowly(seconds))")
+    try:
+        wait_for(lambda: "long work" in site.machines[primary].run(
+            "pgbatonctl", "ok-to-stop", ok=None), "the build")
+        with site.changes_of_primary(0):
+            said = site.play("-e", "pgbaton_defer_seconds=1", "-e", "pgbaton_reboot=always",
+                             "--limit", primary, status=2)
+        assert "CREATE INDEX CONCURRENTLY of the role" in said and not site.reboots
+    finally:
+        site.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_progress_create_index")
+        build.communicate()
 
 
 def test_the_play_ends_at_a_node_that_does_not_come_back(site):

@@ -21,3 +21,4 @@ pgbaton_from_backup: {}
 pgbaton_standby_of: ""
 pgbaton_wait_seconds: 600
 pgbaton_reboot: if_needed
+pgbaton_defer_seconds: 0

@@ -1,7 +1,9 @@
 # The machine tells what it needs, and not apt. So a second run finishes what the first one has left.
 - name: Update this node
   vars:
-    pgbaton_ask: pgbatonctl ok-to-stop --wait --timeout {{ pgbaton_wait_seconds | int }}
+    # pgbaton 0.6.0 does not know this option.
+    pgbaton_defer: "{{ '--defer %d' % (pgbaton_defer_seconds | int) if pgbaton_defer_seconds | int > 0 and not ansible_check_mode else '' }}"
+    pgbaton_ask: pgbatonctl ok-to-stop --wait --timeout {{ pgbaton_wait_seconds | int }} {{ pgbaton_defer }}
     pgbaton_needs: >-
       {{ ['reboot'] if pgbaton_reboot == 'always' or pgbaton_reboot == 'if_needed' and 'reboot' in pgbaton_outdated.stdout_lines
          else pgbaton_outdated.stdout_lines | intersect(['postgres', 'pgbaton']) }}

@@ -4,7 +4,10 @@
     that:
       - pgbaton_reboot in ['if_needed', 'always', 'never']
       - pgbaton_wait_seconds | int >= 2
-    fail_msg: Give pgbaton_reboot as if_needed, always or never, and pgbaton_wait_seconds as 2 or more.
+      - pgbaton_defer_seconds | string is match('[0-9]+$')
+    fail_msg: >-
+      Give pgbaton_reboot as if_needed, always or never, pgbaton_wait_seconds as 2 or more, and pgbaton_defer_seconds as a whole
+      number of seconds.
     quiet: true
 
 - name: List the members

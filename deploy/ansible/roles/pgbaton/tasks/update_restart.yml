@@ -8,7 +8,7 @@
 
 # A stop would switch over too, but it prepares that for only a few seconds.
 - name: Switch over, which also restarts PostgreSQL here
-  ansible.builtin.command: pgbatonctl switchover --leader {{ inventory_hostname | quote }} --force
+  ansible.builtin.command: pgbatonctl switchover --leader {{ inventory_hostname | quote }} --force {{ pgbaton_defer }}
   when: pgbaton_leads and pgbaton_needs != ['pgbaton']
   register: pgbaton_switched
   changed_when: true

@@ -1,0 +1,138 @@
+#include "cli/long_work.h"
+
+#include <stdio.h>
+
+#include "cli/kit/await.h"
+#include "cli/member.h"
+#include "cli/output/visible.h"
+#include "conf/value.h"
+
+#define SENTENCE_SIZE 4096
+
+bool long_work_parse(struct long_work_defer *defer, const char *scheduled)
+{
+    int64_t limit_ms = 0;
+
+    if (defer->typed != NULL && scheduled != NULL) {
+        (void)ctl_error("--defer and --scheduled exclude each other, because only this command "
+                        "waits, and no daemon does; give one of them");
+        return false;
+    }
+    if (defer->typed != NULL && (!value_seconds(defer->typed, &limit_ms) || limit_ms < 0)) {
+        (void)ctl_error("--defer %s: give a number of seconds, or a time such as 2h", defer->typed);
+        return false;
+    }
+    defer->limit_ms = (uint64_t)limit_ms;
+    return true;
+}
+
+static void add_running(const struct node *member, struct text *out)
+{
+    text_addf(out, "long work runs on %s: ", member_field(member, "name"));
+    visible_add(out, member_field(tree_child(member, "long_work"), "text"));
+}
+
+static void add_doubt(const struct node *member, struct text *out)
+{
+    text_addf(
+        out, "it is not known whether an index build or a migration runs on %s, because %s",
+        member_field(member, "name"),
+        tree_child(member, "long_work") == NULL ? "pgbaton before 0.7.0 does not tell that"
+                                                : "its daemon has no recent look at the sessions");
+}
+
+void long_work_warn(const struct node *member, bool tells_doubt)
+{
+    const struct node *work = tree_child(member, "long_work");
+    char sentence[SENTENCE_SIZE];
+    struct text text;
+
+    if (!member_has_role(member, "primary")) {
+        return;
+    }
+    text_init(&text, sentence, sizeof sentence);
+    if (member_number(work, "count") > 0) {
+        add_running(member, &text);
+        (void)printf(
+            "Warning: %s. A stop of the primary ends it%s. Use --defer SECONDS to wait for it.\n",
+            sentence,
+            member_number(work, "index_builds") > 0 ? ", and leaves an invalid index" : "");
+    } else if (tells_doubt && !member_flag(work, "known")) {
+        add_doubt(member, &text);
+        (void)printf("Note: %s.\n", sentence);
+    }
+}
+
+enum long_work_answer long_work_ask(struct ctl *ctl, const struct node *member, struct text *why)
+{
+    const char *name = member_field(member, "name");
+    const struct node *work;
+    struct node *own = NULL;
+    struct err err;
+
+    if (member_has_role(member, "primary") && tree_child(member, "long_work") == NULL) {
+        if (ctl_get_from(ctl, member, "/cluster", &own, &err) != STATUS_OK) {
+            text_addf(why, "%s cannot be asked for its long work: %s", name, err.text);
+            return LONG_WORK_RUNS;
+        }
+        member = member_find(own, name);
+    }
+    if (!member_has_role(member, "primary")) {
+        return LONG_WORK_NONE;
+    }
+    work = tree_child(member, "long_work");
+    if (work == NULL) {
+        add_doubt(member, why);
+        text_addf(why, "; upgrade %s, or look at pg_stat_activity and leave out --defer", name);
+        return LONG_WORK_UNTOLD;
+    }
+    if (!member_flag(work, "known")) {
+        add_doubt(member, why);
+        return LONG_WORK_RUNS;
+    }
+    if (member_number(work, "count") == 0) {
+        return LONG_WORK_NONE;
+    }
+    add_running(member, why);
+    return LONG_WORK_RUNS;
+}
+
+static enum long_work_answer look(struct ctl *ctl, const char *name, char why[SENTENCE_SIZE])
+{
+    struct node *cluster = NULL;
+    struct text text;
+    struct err err;
+
+    text_init(&text, why, SENTENCE_SIZE);
+    if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+        text_addf(&text, "it is not known whether long work runs on %s: %s", name, err.text);
+        return LONG_WORK_RUNS;
+    }
+    return long_work_ask(ctl, member_find(cluster, name), &text);
+}
+
+int long_work_await(struct ctl *ctl, const char *name, const struct long_work_defer *defer)
+{
+    struct await await = await_begin(ctl, defer->limit_ms, LONG_WORK_POLL_MS);
+    char why[SENTENCE_SIZE];
+    enum long_work_answer answer = defer->typed == NULL ? LONG_WORK_NONE : look(ctl, name, why);
+
+    if (answer == LONG_WORK_RUNS && defer->limit_ms > 0) {
+        (void)printf("Waiting: %s.\n", why);
+        (void)fflush(stdout); /* Only the progress is late if this fails. */
+    }
+    while (answer == LONG_WORK_RUNS && await_more(&await)) {
+        await_tell(&await, "Waiting: %s.", why);
+        answer = look(ctl, name, why);
+    }
+    if (answer == LONG_WORK_NONE) {
+        return CTL_OK;
+    }
+    if (answer == LONG_WORK_UNTOLD || await.is_interrupted) {
+        return ctl_error("%s was not stopped: %s", name, why);
+    }
+    return ctl_error(
+        "%s was not stopped, because the time of --defer %s is over: %s; give more time, or leave "
+        "out --defer to end that work",
+        name, defer->typed, why);
+}
