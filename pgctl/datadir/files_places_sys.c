@@ -374,8 +374,8 @@ static bool is_lost(const struct absence *absence, const char *folder, const cha
         return !listed.is_unused || !file_exists(folder) ||
                is_below_mount_point(absence->files, folder);
     }
-    return is_below_mount_point(absence->files, dir) &&
-           !files_tablespace_was_moved(absence->files, dir, inode == listed.inode);
+    /* Nothing tells a whole copy from one that broke off, so only a person can vouch for it. */
+    return is_below_mount_point(absence->files, dir);
 }
 
 static enum status find_absent(

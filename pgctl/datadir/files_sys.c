@@ -587,9 +587,19 @@ static bool lacks_tablespace(const struct files *files, struct files_look *look)
         folder[0] == '\0') {
         return false;
     }
-    text_print(
-        look->broken, sizeof look->broken,
-        "the files of a tablespace are gone from \"%s\": mount its disk", folder);
+    if (files_check_volumes(files, folder, &err) == STATUS_OK) {
+        text_print(
+            look->broken, sizeof look->broken,
+            "the files of a tablespace are gone from \"%s\": mount its disk", folder);
+    } else {
+        text_print(
+            look->broken, sizeof look->broken,
+            "the tablespace in \"%s\" is on a volume that is not mounted: mount its disk; or, if "
+            "you have copied it off that volume for good, make sure with `diff -r` that the copy "
+            "is "
+            "whole, because a partial one loses rows without an error, and then delete \"%s\"",
+            folder, files->volume_path);
+    }
     return true;
 }
 

@@ -1318,7 +1318,7 @@ static void shut_down_in_recovery(struct world *world)
     } while (memcmp(&later.st_mtim, &shutdown.st_mtim, sizeof later.st_mtim) == 0);
 }
 
-static void test_a_tablespace_may_move_off_its_volume_while_the_server_is_stopped(void **state)
+static void test_a_tablespace_that_was_copied_off_its_volume_waits_for_a_person(void **state)
 {
     struct world *world = *state;
     char volume[TEST_PATH_SIZE];
@@ -1326,6 +1326,7 @@ static void test_a_tablespace_may_move_off_its_volume_while_the_server_is_stoppe
     char from[TEST_PATH_SIZE];
     char to[TEST_PATH_SIZE];
     char link[FILES_PATH_SIZE];
+    struct files_look look;
 
     fill(world);
     test_path(volume, world->dir, "volume");
@@ -1347,6 +1348,11 @@ static void test_a_tablespace_may_move_off_its_volume_while_the_server_is_stoppe
     assert_lost(world, PG_LOST_DISK);
 
     assert_int_equal(rename(from, to), 0);
+    assert_lost(world, PG_LOST_DISK);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    files_look_at(&world->files, &look);
+    assert_non_null(strstr(look.broken, world->files.volume_path));
+    test_ok(file_remove(world->files.volume_path, &world->err), &world->err);
     assert_lost(world, PG_LOST_NOTHING);
     test_ok(files_keep_places(&world->files, &world->err), &world->err);
     put_control(world, "global/pg_control", 8192); /* The server has started. */
@@ -2199,7 +2205,7 @@ int main(void)
         TEST(test_a_shared_tablespace_folder_loses_only_what_is_of_this_server),
         TEST(test_a_tablespace_that_is_not_mounted_is_missed),
         TEST(test_a_tablespace_without_tables_may_be_emptied),
-        TEST(test_a_tablespace_may_move_off_its_volume_while_the_server_is_stopped),
+        TEST(test_a_tablespace_that_was_copied_off_its_volume_waits_for_a_person),
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
         TEST(test_a_volume_of_fstab_has_to_be_mounted),
         TEST(test_a_database_with_a_control_file_of_another_is_marked),

@@ -1,6 +1,8 @@
 """No clone loses a tablespace or the WAL, wherever they lie, and none fills a bare mount point."""
 
 import contextlib
+import os
+import re
 import shutil
 
 import pytest
@@ -230,3 +232,37 @@ def test_a_node_waits_for_its_data_volume_and_clones_onto_a_new_one(kind):
         assert not list(node.home.iterdir())
         mount_volume(lab, node, kind, "new-disk")
         lab.wait_until_healthy()
+
+
+@pytest.mark.long
+def test_a_tablespace_that_was_copied_off_its_volume_starts_only_when_a_person_says_so():
+    with same_paths(names=("n1", "n2")) as lab:
+        [name] = lab.replicas()
+        node = lab.node(name)
+        folder, volume = node.home / "far", node.home / "volume"
+        make_dirs(node, "far")
+        make_dirs(node, "volume")
+        lab.stop_daemon(name)
+        without_volume = node.command
+        script = f'mount --bind {volume} {lab.dir}/home/far && exec "$@"'
+        node.command = (*without_volume[:6], "sh", "-c", script, "sh", *without_volume[6:])
+        lab.start(name)
+        make_tablespaces(lab, "far")
+        lab.sql(name, "CHECKPOINT")
+        note = node.raft / "volume"
+        lab.wait_for(lambda: note.exists() and "home/far" in note.read_text(), "the volume's note")
+        lab.stop_daemon(name)
+
+        node.command = without_volume
+        net.run("cp", "-a", f"{volume}/.", str(folder))
+        os.truncate(max(folder.glob("PG_*/*/*"), key=lambda file: file.stat().st_size), 8192)
+        lab.start(name)
+        named = lab.wait_for(lambda: re.search(r'the copy is whole.* delete "([^"]+)"',
+                                               lab.ctl("list", check=False).stdout), "the way on")
+        assert not (node.data / "postmaster.pid").exists()
+
+        net.run("cp", "-a", f"{volume}/.", str(folder))
+        net.run("diff", "-r", str(volume), str(folder))
+        os.unlink(named[1])
+        lab.wait_until_healthy()
+        assert_has_tables(lab, name)
