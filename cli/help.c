@@ -105,12 +105,13 @@ static const struct help {
      "The command changes nothing in the cluster."},
     {"dsn",
      "Prints the host and port of the primary, or of another member, as a connection string for "
-     "psql or a script. With --all it prints a string with which libpq finds the primary, also "
-     "after a failover. JDBC cannot read it.",
-     {"dsn --role replica", "dsn --all"},
-     "Without --all the string names one machine, so do not put it into the settings of an "
-     "application. With --all an outage of the network of 3 s ends the sessions, and a query that "
-     "is sent to a lost node still waits as long as net.ipv4.tcp_retries2 says."},
+     "psql or a script. For an application, --via and --all print a string that leads to the "
+     "primary even after a failover. --via pgbouncer names the PgBouncer of each node, or only that "
+     "of --member. For node-postgres, which takes one host, it names the floating address.",
+     {"dsn --via vip --driver jdbc", "dsn --role replica", "dsn --all"},
+     "Without --via or --all the string names one machine, so do not put it into the settings of "
+     "an application. With several hosts an outage of the network of 3 s ends the sessions, and a "
+     "query that is sent to a lost node still waits as long as net.ipv4.tcp_retries2 says."},
     {"query",
      "Runs SQL on the primary, or on another member, without your having to know its address.",
      {"query --role replica --command 'SELECT pg_last_wal_replay_lsn()'"},

@@ -45,7 +45,7 @@ static const struct command_row {
     {LOOK, "history", cmd_history, "show the changes of the primary"},
     {LOOK, "ok-to-stop", cmd_ok_to_stop, "ask whether this node may stop or reboot now"},
     {LOOK, "topology", cmd_topology, "show the members as a tree below the leader"},
-    {LOOK, "dsn", cmd_dsn, "print how to connect to a member"},
+    {LOOK, "dsn", cmd_dsn, "print a connection string"},
     {LOOK, "query", cmd_query, "run SQL on a member"},
 
     {OPERATE, "switchover", cmd_switchover, "change the primary without loss, now or later"},

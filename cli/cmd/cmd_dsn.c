@@ -1,11 +1,16 @@
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/name.h"
 #include "base/url.h"
 #include "cli/cmd.h"
+#include "cli/kit/settings_file_sys.h"
 #include "cli/member.h"
+#include "cli/prompt_sys.h"
 #include "cli/select.h"
+
+#define PGBOUNCER_PORT "6432"
 
 static const struct node *find_for_dsn(
     const struct node *cluster, const char *role, const char *name)
@@ -19,21 +24,6 @@ static const struct node *find_for_dsn(
         member = member->next;
     }
     return member;
-}
-
-/* Members that are down belong to it too, because the application keeps the string. */
-static void add_all(const struct node *cluster, const char *field, struct text *out)
-{
-    const char *before = "=";
-
-    text_add(out, field);
-    for (const struct node *at = tree_child(cluster, "members")->first; at != NULL; at = at->next) {
-        if (member_field(at, "host")[0] != '\0') {
-            text_addf(out, "%s%s", before, member_field(at, field));
-            before = ",";
-        }
-    }
-    text_add(out, " ");
 }
 
 /* How each driver chooses among several hosts. */
@@ -52,132 +42,150 @@ static bool names_replica(const char *role)
     return role != NULL && (text_equal(role, "replica") || text_equal(role, "standby"));
 }
 
-static struct target choose_target(const char *role, const struct node *member)
+static const struct target *choose_target(const char *role, const struct node *member)
 {
     if (names_replica(role)) {
-        return to_replica;
+        return &to_replica;
     }
     if ((role != NULL && text_equal(role, "any")) || member_has_role(member, "standby-leader")) {
-        return to_any;
+        return &to_any;
     }
-    return to_primary;
+    return &to_primary;
 }
 
 struct wanted {
     const char *driver;
     const char *authority; /* The client's file; NULL: the client does not verify. */
+    const char *role;      /* These three are NULL without their option. */
+    const char *name;
+    const char *via;
     bool all;
-    struct target target; /* With `all`. */
 };
 
-static void add_keywords(
-    const struct wanted *wanted, const struct node *cluster, const struct node *member,
-    struct text *out)
+/* Where the string leads: to one member, or to several. */
+struct route {
+    const struct node *members;  /* The first one of the cluster. */
+    const struct node *member;   /* NULL: several. */
+    char address[64];            /* The floating one, in the place of that member's own; or "". */
+    const struct node *names;    /* Of those several members; NULL: each one with a PostgreSQL. */
+    char port[24];               /* "": that of each member's PostgreSQL. */
+    const struct target *target; /* NULL: each of several hosts is as good as the others. */
+    bool encrypts;               /* Even without an authority. */
+    bool avoids_prepared;
+};
+
+static bool is_named(const struct node *names, const struct node *member)
 {
-    if (wanted->all) {
-        add_all(cluster, "host", out);
-        add_all(cluster, "port", out);
-        text_addf(
-            out,
-            "target_session_attrs=%s connect_timeout=2 keepalives_idle=1 keepalives_interval=1 "
-            "keepalives_count=2",
-            wanted->target.libpq);
-    } else {
-        text_addf(
-            out, "host=%s port=%s", member_field(member, "host"), member_field(member, "port"));
+    for (const struct node *at = names->first; at != NULL; at = at->next) {
+        if (node_text(at) != NULL && text_equal(node_text(at), member_field(member, "name"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Members that are down belong to it too, because the application keeps the string. */
+static bool leads_to(const struct route *route, const struct node *member)
+{
+    if (route->member != NULL) {
+        return member == route->member;
+    }
+    return member_field(member, "host")[0] != '\0' &&
+           (route->names == NULL || is_named(route->names, member));
+}
+
+static const char *host_of(const struct route *route, const struct node *member)
+{
+    return route->address[0] != '\0' ? route->address : member_field(member, "host");
+}
+
+static const char *port_of(const struct route *route, const struct node *member)
+{
+    return route->port[0] != '\0' ? route->port : member_field(member, "port");
+}
+
+static void add_keywords(const struct wanted *wanted, const struct route *route, struct text *out)
+{
+    const char *before = "host=";
+
+    for (const struct node *at = route->members; at != NULL; at = at->next) {
+        if (leads_to(route, at)) {
+            text_addf(out, "%s%s", before, host_of(route, at));
+            before = ",";
+        }
+    }
+    before = " port=";
+    for (const struct node *at = route->members; at != NULL; at = at->next) {
+        if (leads_to(route, at)) {
+            text_addf(out, "%s%s", before, port_of(route, at));
+            before = ",";
+        }
+    }
+    if (route->target != NULL) {
+        text_addf(out, " target_session_attrs=%s", route->target->libpq);
+    }
+    if (route->member == NULL) {
+        text_add(
+            out, " connect_timeout=2 keepalives_idle=1 keepalives_interval=1 keepalives_count=2");
     }
     if (wanted->authority != NULL) {
         text_add(out, " sslmode=verify-full sslrootcert=");
         for (const char *at = wanted->authority; *at != '\0'; at++) {
             text_addf(out, "%s%c", strchr(" \t'\\", *at) != NULL ? "\\" : "", *at);
         }
+    } else if (route->encrypts) {
+        text_add(out, " sslmode=require");
     }
 }
 
-static void add_url(
-    const struct wanted *wanted, const struct node *cluster, const struct node *member,
-    struct text *out)
+static void add_url(const struct wanted *wanted, const struct route *route, struct text *out)
 {
-    const char *before =
-        text_equal(wanted->driver, "jdbc") ? "jdbc:postgresql://" : "postgresql://";
+    const bool is_jdbc = text_equal(wanted->driver, "jdbc");
+    const char *before = is_jdbc ? "jdbc:postgresql://" : "postgresql://";
 
-    for (const struct node *at = tree_child(cluster, "members")->first; at != NULL; at = at->next) {
-        const char *host = member_field(at, "host");
+    for (const struct node *at = route->members; at != NULL; at = at->next) {
+        const char *host = host_of(route, at);
 
-        if (host[0] != '\0' && (wanted->all || at == member)) {
+        if (leads_to(route, at)) {
             text_addf(
                 out, strchr(host, ':') != NULL ? "%s[%s]:%s" : "%s%s:%s", before, host,
-                member_field(at, "port"));
+                port_of(route, at));
             before = ",";
         }
     }
     text_add(out, "/postgres");
-    if (wanted->all) {
-        text_addf(
-            out, "?targetServerType=%s&connectTimeout=2&tcpKeepAlive=true", wanted->target.jdbc);
+    before = "?";
+    if (route->target != NULL) {
+        text_addf(out, "%stargetServerType=%s", before, route->target->jdbc);
+        before = "&";
+    }
+    if (route->member == NULL) {
+        text_addf(out, "%sconnectTimeout=2&tcpKeepAlive=true", before);
+        before = "&";
+    }
+    if (route->avoids_prepared && is_jdbc) {
+        text_addf(out, "%sprepareThreshold=0", before);
+        before = "&";
     }
     if (wanted->authority != NULL) {
-        text_addf(out, "%csslmode=verify-full&sslrootcert=", wanted->all ? '&' : '?');
+        text_addf(out, "%ssslmode=verify-full&sslrootcert=", before);
         url_add_escaped(out, wanted->authority);
+    } else if (route->encrypts) {
+        /* With "require", node-postgres verifies the server against the system's authorities. */
+        text_addf(out, "%ssslmode=%s", before, is_jdbc ? "require" : "no-verify");
     }
 }
 
-/* The other drivers encrypt by themselves. Only the user knows where the client has its files. */
-static void warn_of_plain_text(const struct wanted *wanted, const struct node *member)
-{
-    if (text_equal(wanted->driver, "node") && wanted->authority == NULL &&
-        text_starts_with(member_field(member, "api_url"), "https:")) {
-        (void)fputs(
-            "Warning: node-postgres does not encrypt with this string, so a cluster that demands "
-            "TLS refuses it. Copy the output of `" CTL_NAME " tls authority` to the client, and "
-            "name that file with --sslrootcert.\n",
-            stderr);
-    }
-}
+/* --- The routes. Each of these returns an exit status. --- */
 
-int cmd_dsn(struct ctl *ctl, int argc, char **argv)
+static int route_to_members(
+    const struct wanted *wanted, const struct node *cluster, struct route *route)
 {
-    static const char usage[] = "dsn [OPTION]... [CLUSTER]";
-    const char *role = NULL;
-    const char *name = NULL;
-    struct wanted wanted = {.driver = "libpq"};
-    const struct options_spec specs[] = {
-        OPTION_VALUE(
-            "role", 'r', &role, "leader|replica|any",
-            "a member with this role; the default is the leader"),
-        OPTION_VALUE("member", 'm', &name, "MEMBER", "this member"),
-        OPTION_FLAG("all", 0, &wanted.all, "all members, with keepalives: for an application"),
-        OPTION_VALUE("driver", 0, &wanted.driver, "libpq|jdbc|node", "a string for this driver"),
-        OPTION_VALUE(
-            "sslrootcert", 0, &wanted.authority, "FILE",
-            "verify the cluster, with the client's copy of `tls authority`"),
-    };
-    struct node *cluster = NULL;
-    const struct node *member;
-    struct err err;
-    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+    const char *role = wanted->role;
+    const struct node *member = find_for_dsn(cluster, role == NULL ? "leader" : role, wanted->name);
 
-    if (!call.ok || call.count > 1 || !select_role(role) ||
-        !(text_equal(wanted.driver, "libpq") || text_equal(wanted.driver, "jdbc") ||
-          text_equal(wanted.driver, "node"))) {
-        return ctl_call_usage(&call, usage);
-    }
-    if (role != NULL && name != NULL) {
-        return ctl_error("a role and a member exclude each other");
-    }
-    if (wanted.all && text_equal(wanted.driver, "node")) {
-        return ctl_error("node-postgres takes only one host; leave out --all, and put the floating "
-                         "address or HAProxy into the string");
-    }
-    if (wanted.all && name != NULL) {
-        return ctl_error("--all names every member; leave out --member");
-    }
-    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
-        return ctl_fail(&err);
-    }
-    member = find_for_dsn(cluster, role == NULL ? "leader" : role, name);
-    if (member == NULL && name != NULL) {
-        return select_unknown(tree_child(cluster, "members"), name);
+    if (member == NULL && wanted->name != NULL) {
+        return select_unknown(tree_child(cluster, "members"), wanted->name);
     }
     if (member == NULL && role == NULL) {
         return ctl_no_leader(cluster, "to connect to");
@@ -185,13 +193,241 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
     if (member == NULL) {
         return ctl_error("no member of the cluster has the role \"%s\"", role);
     }
-    if (!wanted.all && member_field(member, "host")[0] == '\0') {
+    if (!wanted->all && member_field(member, "host")[0] == '\0') {
         return ctl_error("member \"%s\" runs no PostgreSQL", member_field(member, "name"));
     }
-    wanted.target = choose_target(role, member);
-    warn_of_plain_text(&wanted, member);
-    (text_equal(wanted.driver, "libpq") ? add_keywords
-                                        : add_url)(&wanted, cluster, member, &ctl->text);
+    route->member = wanted->all ? NULL : member;
+    route->target = wanted->all ? choose_target(role, member) : NULL;
+    return CTL_OK;
+}
+
+/* False if the leader has no floating address now. Of several it takes the first. */
+static bool take_address(const struct node *leader, struct route *route)
+{
+    const char *addresses = leader == NULL ? "" : member_field(leader, "vip");
+
+    (void)snprintf(
+        route->address, sizeof route->address, "%.*s", (int)strcspn(addresses, ","), addresses);
+    route->member = leader;
+    return route->address[0] != '\0';
+}
+
+static int route_to_address(const struct node *cluster, struct route *route)
+{
+    const struct node *leader = member_find_leader(cluster);
+
+    if (leader == NULL) {
+        return ctl_no_leader(cluster, "that has the floating address");
+    }
+    if (!take_address(leader, route)) {
+        return ctl_error(
+            "the primary \"%s\" has no floating address. Set `vip` on each node; if it is set, "
+            "`" CTL_NAME
+            " check` says why the address is missing. Without one, use --via pgbouncer, "
+            "--all, or the address of your HAProxy",
+            member_field(leader, "name"));
+    }
+    return CTL_OK;
+}
+
+/* No node publishes the port of its PgBouncer, so the settings of this one stand for all. */
+static enum status read_own_pgbouncer(
+    const struct settings *settings, struct route *route, bool *has_own, struct err *err)
+{
+    struct conf_file file;
+    enum status status;
+
+    *has_own = false;
+    if (settings->postgresql == NULL) {
+        return STATUS_OK;
+    }
+    status = settings_file_load(settings->path, &file, err);
+    if (status == STATUS_OK) {
+        *has_own = file.conf.pgbouncer.hosts != NULL;
+        (void)snprintf(route->port, sizeof route->port, "%" PRId64, file.conf.pgbouncer.port);
+        conf_unload(&file);
+    }
+    return status;
+}
+
+static uint32_t count_members(const struct route *route)
+{
+    uint32_t count = 0;
+
+    for (const struct node *at = route->members; at != NULL; at = at->next) {
+        count += leads_to(route, at);
+    }
+    return count;
+}
+
+/* The floating address leads to a PgBouncer after each failover only if each node has one. */
+static int choose_one_pgbouncer(
+    const struct wanted *wanted, const struct node *cluster, struct route *route)
+{
+    const struct route to_all = {.members = route->members};
+    const struct node *member = wanted->name == NULL ? NULL : member_find(cluster, wanted->name);
+
+    if (wanted->name == NULL) {
+        return count_members(route) == count_members(&to_all) &&
+                       take_address(member_find_leader(cluster), route)
+                   ? CTL_OK
+                   : ctl_error(
+                         "node-postgres takes only one host, so it needs a floating address "
+                         "and a PgBouncer on each node. Or choose one PgBouncer with --member");
+    }
+    if (member == NULL) {
+        return select_unknown(tree_child(cluster, "members"), wanted->name);
+    }
+    if (!leads_to(route, member)) {
+        return ctl_error(
+            "member \"%s\" has no PgBouncer; `" CTL_NAME " pgbouncer enable` sets one up there",
+            wanted->name);
+    }
+    route->member = member;
+    return CTL_OK;
+}
+
+static int route_to_pgbouncers(
+    struct ctl *ctl, const struct wanted *wanted, const struct node *cluster, struct route *route)
+{
+    struct node *config = NULL;
+    const struct node *names;
+    bool has_own = false;
+    struct err err;
+
+    if (ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK ||
+        read_own_pgbouncer(&ctl->settings, route, &has_own, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    names = tree_get(config, "pgbouncer_nodes");
+    route->names = names != NULL && names->kind == NODE_LIST && names->count > 0 ? names : NULL;
+    /* One that was set up by hand may be older than 1.21, and mix up the statements of clients. */
+    route->avoids_prepared = route->names == NULL;
+    if ((route->names == NULL && !has_own) || count_members(route) == 0) {
+        return ctl_error("no node is known to have a PgBouncer. `" CTL_NAME
+                         " pgbouncer enable` sets "
+                         "one up; if you have done that by hand, run this command on such a node. "
+                         "Without one, use --via vip, --all, or the address of your HAProxy");
+    }
+    if (route->port[0] == '\0') {
+        text_copy_cut(route->port, sizeof route->port, PGBOUNCER_PORT);
+        (void)fputs(
+            "Note: the string has PgBouncer's usual port. If you have set pgbouncer.port, run this "
+            "command on a node.\n",
+            stderr);
+    }
+    return wanted->name != NULL || text_equal(wanted->driver, "node")
+               ? choose_one_pgbouncer(wanted, cluster, route)
+               : CTL_OK;
+}
+
+/* --- The command. --- */
+
+/* The other drivers encrypt by themselves. Only the user knows where the client has its files. */
+static void advise(const struct wanted *wanted, const struct route *route)
+{
+    if (route->encrypts && wanted->authority == NULL) {
+        (void)fputs(
+            "Note: with this string the client encrypts, but accepts any server. To verify the "
+            "cluster, copy the output of `" CTL_NAME " tls authority` to the client, and name that "
+            "file with --sslrootcert.\n",
+            stderr);
+    } else if (
+        text_equal(wanted->driver, "node") && wanted->authority == NULL &&
+        text_starts_with(member_field(route->member, "api_url"), "https:")) {
+        (void)fputs(
+            "Warning: node-postgres does not encrypt with this string, so a cluster that demands "
+            "TLS refuses it. Copy the output of `" CTL_NAME " tls authority` to the client, and "
+            "name that file with --sslrootcert.\n",
+            stderr);
+    }
+    if (wanted->via == NULL && !wanted->all && prompt_is_terminal()) {
+        (void)fputs(
+            "Hint: this string names one node, whose role changes in a switchover. For an "
+            "application use --via vip, --via pgbouncer or --all.\n",
+            stderr);
+    }
+}
+
+static int check_options(const struct wanted *wanted)
+{
+    const bool via_vip = wanted->via != NULL && text_equal(wanted->via, "vip");
+
+    if (wanted->role != NULL && wanted->name != NULL) {
+        return ctl_error("a role and a member exclude each other");
+    }
+    if (wanted->via != NULL && (wanted->all || wanted->role != NULL)) {
+        return ctl_error(
+            "--via %s always leads to the primary; leave out %s", wanted->via,
+            wanted->all ? "--all" : "--role");
+    }
+    if (via_vip && wanted->name != NULL) {
+        return ctl_error("the floating address moves with the primary; leave out --member");
+    }
+    if (wanted->all && text_equal(wanted->driver, "node")) {
+        return ctl_error("node-postgres takes only one host; use --via vip in the place of --all, "
+                         "or put HAProxy into the string");
+    }
+    if (wanted->all && wanted->name != NULL) {
+        return ctl_error("--all names every member; leave out --member");
+    }
+    return CTL_OK;
+}
+
+static int print_string(struct ctl *ctl, const struct wanted *wanted, const struct node *cluster)
+{
+    struct route route = {
+        .members = member_first(cluster, "members"),
+        .encrypts = wanted->via != NULL && ctl->settings.only_https,
+    };
+    const int status = wanted->via == NULL ? route_to_members(wanted, cluster, &route)
+                       : text_equal(wanted->via, "vip")
+                           ? route_to_address(cluster, &route)
+                           : route_to_pgbouncers(ctl, wanted, cluster, &route);
+
+    if (status != CTL_OK) {
+        return status;
+    }
+    advise(wanted, &route);
+    (text_equal(wanted->driver, "libpq") ? add_keywords : add_url)(wanted, &route, &ctl->text);
     text_add(&ctl->text, "\n");
     return ctl_print(ctl);
+}
+
+int cmd_dsn(struct ctl *ctl, int argc, char **argv)
+{
+    static const char usage[] = "dsn [OPTION]... [CLUSTER]";
+    struct wanted wanted = {.driver = "libpq"};
+    const struct options_spec specs[] = {
+        OPTION_VALUE(
+            "role", 'r', &wanted.role, "leader|replica|any",
+            "a member with this role; the default is the leader"),
+        OPTION_VALUE("member", 'm', &wanted.name, "MEMBER", "this member"),
+        OPTION_VALUE(
+            "via", 0, &wanted.via, "vip|pgbouncer",
+            "the floating address, or the nodes' PgBouncers: for an application"),
+        OPTION_FLAG("all", 0, &wanted.all, "all members, with keepalives: for an application"),
+        OPTION_VALUE("driver", 0, &wanted.driver, "libpq|jdbc|node", "a string for this driver"),
+        OPTION_VALUE(
+            "sslrootcert", 0, &wanted.authority, "FILE",
+            "verify the cluster, with the client's copy of `tls authority`"),
+    };
+    struct node *cluster = NULL;
+    struct err err;
+    const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
+
+    if (!call.ok || call.count > 1 || !select_role(wanted.role) ||
+        !(text_equal(wanted.driver, "libpq") || text_equal(wanted.driver, "jdbc") ||
+          text_equal(wanted.driver, "node")) ||
+        !(wanted.via == NULL || text_equal(wanted.via, "vip") ||
+          text_equal(wanted.via, "pgbouncer"))) {
+        return ctl_call_usage(&call, usage);
+    }
+    if (check_options(&wanted) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    return print_string(ctl, &wanted, cluster);
 }

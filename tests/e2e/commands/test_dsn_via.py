@@ -1,0 +1,68 @@
+"""`dsn --via` prints the string for an application. test_drivers.py tries it with real drivers."""
+
+import pytest
+
+from test_cli import make_cluster, refused, well  # noqa: F401
+from test_cli_terminal import screen
+
+KEEPALIVES = "connect_timeout=2 keepalives_idle=1 keepalives_interval=1 keepalives_count=2"
+
+
+def with_pgbouncers(cluster, *names):
+    cluster.answer_all("GET /config", 200, {"pgbouncer_nodes": list(names)} if names else {})
+
+
+def pooled(cluster, *words):
+    result = cluster.ctl("dsn", "--via", "pgbouncer", *words)
+    assert result.returncode == 0 and "usual port" in result.stderr, result.stderr
+    return result.stdout.strip()
+
+
+@pytest.mark.parametrize(("addresses", "driver", "string"), [
+    ("10.0.0.50, 10.0.1.50", "libpq", "host=10.0.0.50 port=5432"),
+    ("10.0.0.50", "jdbc", "jdbc:postgresql://10.0.0.50:5432/postgres"),
+    ("fd00::50", "node", "postgresql://[fd00::50]:5432/postgres")])
+def test_the_string_names_the_floating_address(cluster, addresses, driver, string):
+    cluster.view["members"][0]["vip"] = addresses
+    assert well(cluster.ctl("dsn", "--via", "vip", "--driver", driver)) == f"{string}\n"
+
+
+def test_the_string_names_only_the_nodes_with_a_pgbouncer(cluster):
+    with_pgbouncers(cluster, "n1", "n3")
+    assert pooled(cluster) == f"host=10.0.0.1,10.0.0.3 port=6432,6432 {KEEPALIVES}"
+    assert pooled(cluster, "--driver", "jdbc") == (
+        "jdbc:postgresql://10.0.0.1:6432,10.0.0.3:6432/postgres?connectTimeout=2&tcpKeepAlive=true")
+    assert pooled(cluster, "-m", "n3") == "host=10.0.0.3 port=6432"
+    refused(cluster.ctl("dsn", "--via", "pgbouncer", "-m", "n2"), '"n2" has no PgBouncer')
+
+
+def test_node_postgres_gets_the_floating_address_if_each_node_has_a_pgbouncer(cluster):
+    words = "dsn", "--via", "pgbouncer", "--driver", "node"
+    with_pgbouncers(cluster, "n1", "n2", "n3")
+    refused(cluster.ctl(*words), "needs a floating address")
+    cluster.view["members"][0]["vip"] = "10.0.0.50"
+    assert pooled(cluster, "--driver", "node") == "postgresql://10.0.0.50:6432/postgres"
+    with_pgbouncers(cluster, "n1", "n2")
+    refused(cluster.ctl(*words), "a PgBouncer on each node")
+
+
+def test_a_cluster_with_neither_gets_an_error_and_no_string(cluster):
+    with_pgbouncers(cluster)
+    for via, why in (("vip", "has no floating address"), ("pgbouncer", "pgbouncer enable")):
+        result = cluster.ctl("dsn", "--via", via)
+        refused(result, why, "--all")
+        assert result.stdout == ""
+
+
+def test_options_that_contradict_it_are_refused(cluster):
+    for more in (["--all"], ["--role", "replica"], ["--member", "n2"]):
+        refused(cluster.ctl("dsn", "--via", "vip", *more), f"leave out {more[0]}")
+    assert cluster.ctl("dsn", "--via", "haproxy").returncode == 2
+
+
+def test_only_a_terminal_gets_a_hint_and_only_for_one_node(cluster):
+    cluster.view["members"][0]["vip"] = "10.0.0.50"
+    assert "--via vip" in screen(cluster, "dsn", "--driver", "jdbc")
+    assert "Hint" not in screen(cluster, "dsn", "--all") + screen(cluster, "dsn", "--via", "vip")
+    assert well(cluster.ctl("dsn", "--driver", "jdbc")) == (
+        "jdbc:postgresql://10.0.0.1:5432/postgres\n")
