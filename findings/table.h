@@ -176,6 +176,12 @@ ROW(DISK_FULL, ROOM, WARNING, CAUSE,
     "the disk of {*place} is full",
     "make room there or enlarge it, and it goes on by itself; never delete files in pg_wal")
 
+TOPIC(TABLESPACE, "An emptied tablespace")
+ROW(TABLESPACE_EMPTIED, TABLESPACE, WARNING, 0,
+    "the tablespace in \"{*folder}\" has lost its directory, so no table or temporary table can be "
+    "made in it, and the daemon has not made it again, because {why};",
+    "{advice}")
+
 TOPIC(CONTROL_FILE, "The control file")
 ROW(CONTROL_FILE_UNREADABLE, CONTROL_FILE, WARNING, 0, "its control file cannot be read: {why}", "")
 

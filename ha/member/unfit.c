@@ -110,11 +110,8 @@ bool unfit_restart_cures(const struct ha *ha)
     return over_ms > wait_ms;
 }
 
-/* A tablespace that no possible primary has, as one on a scratch disk, speaks against no node. */
-static bool lacks_more_than_others(const struct ha *ha)
+static bool has_whole_standby(const struct ha *ha)
 {
-    const uint64_t primary_lacks = ha->unfit.primary_lacks;
-
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const struct ha_status *status = other_standby(ha, i);
 
@@ -123,7 +120,31 @@ static bool lacks_more_than_others(const struct ha *ha)
             return true;
         }
     }
-    return primary_lacks != 0 && (ha->facts.lacked_tablespaces & ~primary_lacks) != 0;
+    return false;
+}
+
+/* A tablespace that no possible primary has, as one on a scratch disk, speaks against no node. */
+static bool lacks_more_than_others(const struct ha *ha)
+{
+    const uint64_t primary_lacks = ha->unfit.primary_lacks;
+
+    return has_whole_standby(ha) ||
+           (primary_lacks != 0 && (ha->facts.lacked_tablespaces & ~primary_lacks) != 0);
+}
+
+/* A primary that can make no temporary tables serves all the rest. So it counts as unfit only when
+ * it does give way, and that needs a standby which lacks nothing. A new role starts anew. */
+static bool gives_way_for_lack(const struct ha *ha, uint64_t now_ms)
+{
+    const uint64_t timeout_ms = ha->dynamic.primary_probe_timeout_ms;
+    const uint64_t since_ms = u64_max(ha->facts.unfit_since_ms, ha->log.phase_since_ms);
+
+    if (!ha_is_mine(ha)) {
+        return false;
+    }
+    return ha->unfit.epoch == ha->cluster.last.epoch ||
+           (timeout_ms != 0 && time_since(now_ms, since_ms) >= timeout_ms && !ha->dynamic.pause &&
+            !pause_is_set(ha) && has_whole_standby(ha) && candidates_have_replacement(ha));
 }
 
 bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
@@ -142,8 +163,7 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
                (ha->unfit.epoch == ha->cluster.last.epoch || why_refusal_is_borne(ha) == NULL);
     }
     if (facts->unfit == PG_UNFIT_LACKING) {
-        /* A primary still has the other tables to serve. */
-        return facts->in_recovery && lacks_more_than_others(ha);
+        return facts->in_recovery ? lacks_more_than_others(ha) : gives_way_for_lack(ha, now_ms);
     }
     if (facts->unfit == PG_UNFIT_BROKEN && facts->data == PG_DATA_BROKEN) {
         return timeout_ms != 0; /* Files that are gone do not come back. */

@@ -30,6 +30,7 @@
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
 #include "pgctl/datadir/files_tablespace_sys.h"
+#include "pgctl/datadir/files_volume_sys.h"
 #include "pgctl/format/owned.h"
 
 #define PLACES_MAX       (FILES_TABLESPACES_MAX * 2)
@@ -394,6 +395,9 @@ static enum status find_absent(
     if (status == STATUS_OK && is_lost(absence, target, dir)) {
         absence->missing->tablespaces |= files_tablespace_bit(name);
         text_copy_cut(absence->missing->folder, FILES_PATH_SIZE, target);
+        if (absence->missing->count < FILES_TABLESPACES_MAX) {
+            absence->missing->oids[absence->missing->count++] = (uint32_t)strtoul(name, NULL, 10);
+        }
     }
     return status;
 }
@@ -442,6 +446,78 @@ enum status files_find_missing_tablespace(
     const struct files *files, uint64_t excused, struct files_missing *missing, struct err *err)
 {
     return search_absent(files, NULL, excused, missing, err);
+}
+
+void files_find_tablespace_folder(
+    const struct files *files, uint32_t oid, char folder[FILES_PATH_SIZE])
+{
+    char link[FILES_PATH_SIZE + 32];
+
+    (void)snprintf(link, sizeof link, "%s/pg_tblspc/%" PRIu32, files->data_dir, oid);
+    files_act_begin(files);
+    read_link(link, folder);
+    files_act_end(files);
+}
+
+static enum status check_remake(
+    const struct files *files, const char *folder, const char *dir, struct err *err)
+{
+    char *list = NULL;
+    struct place listed;
+    struct err unmounted;
+    enum status status = read_list(files, &list, err);
+
+    if (status == STATUS_OK && find_listed(list, dir, &listed) && !listed.is_unused) {
+        status = ERR(err, REFUSED, "it had tables when the daemon last saw it");
+    }
+    free(list);
+    if (status == STATUS_OK &&
+        (files_check_volumes(files, folder, &unmounted) != STATUS_OK ||
+         files_check_listed_volume(FILES_FSTAB, folder, &unmounted) != STATUS_OK)) {
+        return ERR(err, REFUSED, "its volume is not mounted");
+    }
+    return status;
+}
+
+/* It has the mode that PostgreSQL gives it, whatever the umask is. */
+static enum status make_version_dir(const struct files *files, const char *dir, struct err *err)
+{
+    const mode_t mode = files_has_group_access(files->data_dir) ? 0750 : 0700;
+
+    if (mkdir(dir, mode) == -1 || chmod(dir, mode) == -1) {
+        return ERR(err, IO, "\"%s\" cannot be made (%s)", dir, strerror(errno));
+    }
+    log_warning("\"%s\" was gone, and is made again, because its tablespace has no tables", dir);
+    return file_sync_parent(dir, err);
+}
+
+enum status files_remake_tablespace(const struct files *files, uint32_t oid, struct err *err)
+{
+    char folder[FILES_PATH_SIZE];
+    char dir[FILES_PATH_SIZE];
+    struct version_dir version;
+    bool exists;
+    enum status status;
+
+    files_find_tablespace_folder(files, oid, folder);
+    if (folder[0] != '/') {
+        return STATUS_OK;
+    }
+    files_act_begin(files);
+    status = find_version_dir(files->data_dir, &version, err);
+    status = status != STATUS_OK ? status : files_path(dir, folder, version.name, err);
+    exists = status == STATUS_OK && file_exists(dir);
+    files_act_end(files);
+    if (status == STATUS_OK && !version.is_whole) {
+        return ERR(err, IO, "the control file cannot be read");
+    }
+    status = status != STATUS_OK ? status : check_remake(files, folder, dir, err);
+    if (status == STATUS_OK && !exists) {
+        files_act_begin(files);
+        status = make_version_dir(files, dir, err);
+        files_act_end(files);
+    }
+    return status;
 }
 
 /* What is on the list survives a power cut. Else a new tablespace could seem to be unmounted. */

@@ -47,11 +47,26 @@ uint64_t files_tablespace_bit(const char *oid);
 struct files_missing {
     uint64_t tablespaces;         /* Their bits. */
     char folder[FILES_PATH_SIZE]; /* Of one of them; "" if none is missing. */
+    uint32_t count;               /* No more than these are listed. */
+    uint32_t oids[FILES_TABLESPACES_MAX];
 };
 
 /* Finds the tablespaces that have no files, even if these were never seen here. Those in the set
  * `excused` do not count. */
 MUST_CHECK enum status files_find_missing_tablespace(
     const struct files *files, uint64_t excused, struct files_missing *missing, struct err *err);
+
+/* Where the link of this tablespace leads; "" if it has none. */
+void files_find_tablespace_folder(
+    const struct files *files, uint32_t oid, char folder[FILES_PATH_SIZE]);
+
+/*
+ * Makes the empty directory of this server in the folder of a tablespace again. The caller has seen
+ * in the catalogues that no table lies there. The status is REFUSED if the files tell another
+ * story: tables were seen there, or its volume is not mounted. Nothing is done if the directory
+ * exists, or if the tablespace was dropped. The error is a clause that can follow "because".
+ */
+MUST_CHECK enum status files_remake_tablespace(
+    const struct files *files, uint32_t oid, struct err *err);
 
 #endif

@@ -108,7 +108,7 @@ struct local_awaits {
     X(held) X(high_water) X(keep_out) X(last_primary) X(libraries) X(logical) X(look) X(lost) \
     X(make_room) X(measure) X(overflow) X(full_wal) X(leftover) X(last_wal) X(passwords) \
     X(missing) X(monitors) X(mute) X(own_sessions) X(priority) X(probe) X(promotion) X(receiver) \
-    X(progress) X(push_look) \
+    X(progress) X(push_look) X(tablespaces) \
     X(by_hand) X(installed) \
     X(records) X(recovery) X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) \
     X(sessions) X(sighting) X(signals) X(slot_keeping) X(steps) X(stop) X(sync_names) X(tail) \

@@ -42,6 +42,7 @@
 #include "pgctl/local/monitor/segment_end_uv.h"
 #include "pgctl/local/monitor/signals_uv.h"
 #include "pgctl/local/monitor/sync_uv.h"
+#include "pgctl/local/monitor/tablespaces_uv.h"
 #include "pgctl/local/monitor/unconfirmed_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
@@ -105,6 +106,7 @@ static const struct monitor table[] = {
     {.run = databases_watch, .forget = databases_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = DATABASES_EVERY_MS},
     {.run = extensions_watch, .forget = extensions_forget, .waits = IN_HASTE | BUSY | LOCKED},
+    {.run = tablespaces_watch, .forget = tablespaces_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = rights_watch, .forget = rights_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = RIGHTS_EVERY_MS},
     {.run = checkpoint_after_promotion},

@@ -1299,6 +1299,43 @@ static void test_a_tablespace_without_tables_may_be_emptied(void **state)
     assert_lost(world, PG_LOST_DISK); /* The folder may lie on a volume that comes back. */
 }
 
+static void test_only_an_unused_tablespace_on_its_volume_gets_its_directory_back(void **state)
+{
+    struct world *world = *state;
+    char folder[TEST_PATH_SIZE];
+    char volume[TEST_PATH_SIZE];
+    char path[TEST_PATH_SIZE];
+    struct stat info;
+
+    fill(world);
+    test_path(folder, world->dir, "tablespace");
+    test_path(path, folder, "PG_15_202209061");
+    make_tablespace(world, folder, "pg_tblspc/16400");
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_ok(file_remove_tree(path, &world->err), &world->err);
+    test_ok(files_remake_tablespace(&world->files, 16400, &world->err), &world->err);
+    assert_int_equal(stat(path, &info), 0);
+    assert_int_equal(info.st_mode & 0777, 0700);
+    test_ok(files_remake_tablespace(&world->files, 16401, &world->err), &world->err); /* Dropped. */
+
+    put_table(world, folder, "16402");
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_ok(file_remove_tree(path, &world->err), &world->err);
+    assert_int_equal(files_remake_tablespace(&world->files, 16400, &world->err), STATUS_REFUSED);
+    assert_false(file_exists(path));
+
+    test_path(volume, world->dir, "volume");
+    make_tablespace(world, volume, "pg_tblspc/16401");
+    if (mount(volume, folder, NULL, MS_BIND, NULL) == -1) {
+        skip(); /* Only root may. */
+    }
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    assert_int_equal(umount(folder), 0);
+    assert_int_equal(files_remake_tablespace(&world->files, 16400, &world->err), STATUS_REFUSED);
+    assert_string_equal(world->err.text, "its volume is not mounted");
+    assert_false(file_exists(path));
+}
+
 /* A clock tick later, a file can be seen to be younger than the shutdown. */
 static void shut_down_in_recovery(struct world *world)
 {
@@ -2205,6 +2242,7 @@ int main(void)
         TEST(test_a_shared_tablespace_folder_loses_only_what_is_of_this_server),
         TEST(test_a_tablespace_that_is_not_mounted_is_missed),
         TEST(test_a_tablespace_without_tables_may_be_emptied),
+        TEST(test_only_an_unused_tablespace_on_its_volume_gets_its_directory_back),
         TEST(test_a_tablespace_that_was_copied_off_its_volume_waits_for_a_person),
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
         TEST(test_a_volume_of_fstab_has_to_be_mounted),

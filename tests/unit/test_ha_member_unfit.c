@@ -489,6 +489,25 @@ static void test_a_standby_that_lacks_no_more_than_the_primary_takes_over(void *
     }
 }
 
+static void test_a_primary_without_its_temporary_tablespace_gives_way_to_a_whole_standby(
+    void **state)
+{
+    (void)state;
+    running_with_lacks(NO_SCRATCH, NO_SCRATCH, NO_SCRATCH);
+    set_fitness(PRIMARY, PG_UNFIT_LACKING);
+    lab_run(lab, 2 * TIMEOUT_MS);
+    assert_int_equal(epoch(), 1);
+    assert_true(health_of(PRIMARY).primary);
+
+    running_with_lacks(NO_SCRATCH, NO_SCRATCH, WHOLE);
+    set_fitness(PRIMARY, PG_UNFIT_LACKING);
+    lab_run(lab, TIMEOUT_MS - 100);
+    assert_int_equal(epoch(), 1);
+    assert_true(health_of(PRIMARY).primary);
+    lab_until(lab, another_serves, 3 * TTL_MS);
+    assert_int_equal(lab_primary(lab), 3);
+}
+
 static void test_only_an_operator_gives_up_a_tablespace_of_the_lost_primary(void **state)
 {
     const struct command failover = {
@@ -647,6 +666,8 @@ int main(void)
         cmocka_unit_test(test_a_server_that_was_unfit_before_the_first_grant_gets_it),
         cmocka_unit_test(test_a_refusal_that_follows_the_clients_moves_the_primary_once),
         cmocka_unit_test(test_a_standby_that_lacks_no_more_than_the_primary_takes_over),
+        cmocka_unit_test(
+            test_a_primary_without_its_temporary_tablespace_gives_way_to_a_whole_standby),
         cmocka_unit_test(test_only_an_operator_gives_up_a_tablespace_of_the_lost_primary),
         cmocka_unit_test(test_a_refusing_primary_keeps_its_sessions_if_no_node_is_better),
         cmocka_unit_test(test_refusing_standbys_take_no_reads_and_stay_candidates),

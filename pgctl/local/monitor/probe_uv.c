@@ -31,6 +31,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/held_uv.h"
 #include "pgctl/local/monitor/libraries_uv.h"
+#include "pgctl/local/monitor/tablespaces_uv.h"
 #include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/record_uv.h"
@@ -78,13 +79,25 @@ static bool is_blocked(const struct local *local)
     return (local->held->has_blocker && local->facts.sql_ok) || sessions_wait_for_lock(local);
 }
 
+/* A primary has its other tables to serve. Only temp_tablespaces concerns all its clients, and a
+ * refusal of their log-ins is worse than that. */
+static const char *find_lacked(const struct local *local)
+{
+    const struct probe *probe = local->probe;
+
+    if (local->facts.in_recovery) {
+        return probe->lacked[0] != '\0' ? probe->lacked : NULL;
+    }
+    return probe->refusal.why[0] == '\0' ? tablespaces_failed_temp(local) : NULL;
+}
+
 static enum pg_unfit judge(const struct local *local, char why[PG_TEXT_SIZE])
 {
     const struct probe *probe = local->probe;
     const struct fitness_signs signs = {
         .shuts_down = probe->shuts_down,
         .lost = probe->lost,
-        .lacked = local->facts.in_recovery && probe->lacked[0] != '\0' ? probe->lacked : NULL,
+        .lacked = find_lacked(local),
         .disk_error = probe->why_failed,
         .has_status = local->facts.sql_ok,
         .wal_stood_ms = local->facts.wal_stood_ms,
@@ -386,6 +399,7 @@ static void after_look(struct local *local, struct job *job)
         text_copy_cut(probe->lost, sizeof probe->lost, args->lost);
         text_copy_short(probe->lacked, sizeof probe->lacked, args->lacked.folder);
         local->facts.lacked_tablespaces = args->lacked.tablespaces | PG_LACKS_NONE;
+        tablespaces_note_missing(local, &args->lacked);
         tell(local);
     }
 }
