@@ -118,6 +118,7 @@ nav:
       - docs/dev/model.md
       - docs/dev/years.md
       - docs/dev/lab.md
+      - docs/dev/benchmark.md
       - docs/dev/drills.md
       - docs/dev/machines.md
       - docs/dev/fuzzing.md

@@ -6,6 +6,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.concurrent.locks.LockSupport;
 import javax.sql.DataSource;
+import org.postgresql.ds.PGSimpleDataSource;
 
 /**
  * PoolJdbc URL SESSIONS PERIOD PAUSE STATEMENT: an application on JDBC and HikariCP.
@@ -17,6 +18,23 @@ public class PoolJdbc {
     /** On Linux, nanoTime() is CLOCK_MONOTONIC. */
     static void say(int session, String event, String text) {
         System.out.println(System.nanoTime() / 1e9 + " " + session + " " + event + " " + text);
+    }
+
+    static String oneLine(SQLException error) {
+        return String.valueOf(error.getMessage()).replace('\n', ' ');
+    }
+
+    /** The pool hides the logins that fail. */
+    static class TellingSource extends PGSimpleDataSource {
+        @Override
+        public Connection getConnection() throws SQLException {
+            try {
+                return super.getConnection();
+            } catch (SQLException error) {
+                say(-1, "refused", oneLine(error));
+                throw error;
+            }
+        }
     }
 
     static void sleep(double seconds) {
@@ -47,7 +65,7 @@ public class PoolJdbc {
                 transact(pool, session, query);
                 awaitTurn((double) session / pool.getMaximumPoolSize(), period);
             } catch (SQLException error) {
-                say(session, "error", String.valueOf(error.getMessage()).replace('\n', ' '));
+                say(session, "error", oneLine(error));
                 sleep(pause);
             }
         }
@@ -58,8 +76,10 @@ public class PoolJdbc {
         double period = Double.parseDouble(arguments[2]);
         double pause = Double.parseDouble(arguments[3]);
         HikariConfig config = new HikariConfig();
+        TellingSource source = new TellingSource();
 
-        config.setJdbcUrl(arguments[0]);
+        source.setUrl(arguments[0]);
+        config.setDataSource(source);
         config.setMaximumPoolSize(sessions);
         HikariDataSource pool = new HikariDataSource(config);
         while (pool.getHikariPoolMXBean().getTotalConnections() < sessions) {

@@ -1,8 +1,8 @@
 """How long an application with the defaults of its driver, pool and kernel is out after a fault.
 
 A call that names no systems, faults, ways, loads or drivers writes the tables of
-docs/performance.md. Each result goes to build/bench/application.json as it is found, and the logs
-and the timeline of its run to build/bench/application-logs.
+docs/performance.md and docs/dev/benchmark.md. Each result goes to build/bench/application.json as
+it is found, and the logs and the timeline of its run to build/bench/application-logs.
 """
 
 import argparse
@@ -32,16 +32,19 @@ import pools
 import production
 import scenarios
 import systems
-from application_cases import FAULTS, FLOOR, HEADLINE, OVERHEAD, PUBLISHED, Case
-from deployments import WAYS, Deployment
+from application_cases import (
+    AIMED, COUNTED, FAULTS, FLOOR, IDLE, OVERHEAD, POWER_CUT, TIMED, Case, Trial,
+)
+from deployments import DIRECT_WAYS, WAYS, Deployment
 from pools import DRIVERS, LOADS, Result
 
 RESULTS = lab.ROOT / "build/bench/application.json"
 LOGS = lab.ROOT / "build/bench/application-logs"
-USUAL_SYSTEMS = ["pgbaton", "patroni-fastest"]
+USUAL_SYSTEMS = ["pgbaton", "release", "patroni-fastest"]
+MINUTES = 19  # The longest run takes one more.
 # All in seconds.
-CAP = 45  # Patroni's failover, the checks of its HAProxy and the pauses of a pool fit into it.
-WARM_UP = 1
+CAP = 40  # Patroni's failover, the checks of its HAProxy and the pauses of a pool fit into it.
+WARM_UP = 0.5
 POLL = 0.05
 STEP = 240  # For the start of a cluster, for a repair, and for a run without its cap.
 
@@ -50,66 +53,80 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench.py --application", description=__doc__)
     parser.add_argument("--systems", nargs="+", choices=list(deployments.SYSTEMS),
                         help=f"(default {' '.join(USUAL_SYSTEMS)})")
-    parser.add_argument("--faults", nargs="+", choices=[*FAULTS, OVERHEAD],
-                        help=f"{OVERHEAD} is what many sessions add to the daemons")
+    parser.add_argument("--faults", nargs="+", choices=[*FAULTS, IDLE, OVERHEAD],
+                        help=f"{IDLE} is the cost of a primary beside two HAProxies, and "
+                        f"{OVERHEAD} is what many sessions add to the daemons")
     parser.add_argument("--ways", nargs="+", choices=list(WAYS))
     parser.add_argument("--loads", nargs="+", choices=list(LOADS))
-    parser.add_argument("--drivers", nargs="+", choices=list(DRIVERS))
+    parser.add_argument("--drivers", nargs="+", choices=list(DRIVERS),
+                        help="they go through each fault together")
     parser.add_argument("--runs", type=int, default=5,
-                        help="of each row of the README, or of each case that you name (default 5)")
-    parser.add_argument("--other-runs", type=int, default=1, metavar="RUNS",
-                        help="of the other rows of the page (default 1)")
+                        help="of each row with a time, or of each case that you name (default 5)")
+    parser.add_argument("--other-runs", type=int, default=2, metavar="RUNS",
+                        help="of patch day, unless you name it (default 2)")
+    parser.add_argument("--minutes", type=int,
+                        help=f"no run begins later (default {MINUTES} for a call that writes the "
+                        "pages, and no limit otherwise)")
     parser.add_argument("--cap", type=int, default=CAP, metavar="SECONDS",
                         help=f"how long a run waits for the throughput (default {CAP})")
     parser.add_argument("--timeline", action="store_true",
                         help="print where the time of each run goes")
     parser.add_argument("--report", action="store_true",
-                        help="only write the page anew, from the results of the last call")
+                        help="only write the pages anew, from the results of the last call")
     options = parser.parse_args(words)
-    if min(options.runs, options.other_runs, options.cap) < 1:
-        parser.error("--runs, --other-runs and --cap: the least is 1")
+    for name in ("runs", "other_runs", "cap", "minutes"):
+        if (value := getattr(options, name)) is not None and value < 1:
+            parser.error(f"--{name.replace('_', '-')}: the least is 1")
     if options.report and not RESULTS.exists():
         parser.error(f"--report: there is no {RESULTS}; measure first")
     names_cases = bool(options.faults or options.ways or options.loads or options.drivers)
     options.is_whole = not (names_cases or options.systems)
     options.systems = list(dict.fromkeys(options.systems or USUAL_SYSTEMS))
-    options.has_overhead = not names_cases or OVERHEAD in (options.faults or [])
+    options.minutes = options.minutes or (MINUTES if options.is_whole else math.inf)
+    options.has_overhead = OVERHEAD in (options.faults or [])
+    options.has_idle = not names_cases or IDLE in (options.faults or [])
     if names_cases:
-        options.runs_of = dict.fromkeys(named_cases(options), options.runs)
-    else:
-        options.runs_of = {case: options.runs if case in HEADLINE else options.other_runs
-                           for case in PUBLISHED}
+        options.rounds = [named_trials(options)] * options.runs
+    else:  # If the time runs out, it is the slow power cuts that have fewer runs.
+        options.rounds = ([TIMED] * options.runs + [[COUNTED]] * options.other_runs
+                          + [[POWER_CUT]] * options.runs)
     return options
 
 
-def named_cases(options: argparse.Namespace) -> list[Case]:
-    """An option that is left out stands for all its values on the page."""
-    named = (options.faults, options.ways, options.loads, options.drivers)
-    values = [dict.fromkeys(chosen or usual) for chosen, usual in zip(named, zip(*PUBLISHED))]
-    return [Case(*each) for each in itertools.product(*values) if each[0] != OVERHEAD]
+def named_trials(options: argparse.Namespace) -> list[Trial]:
+    """An option that is left out has the values of the rows with an aim."""
+    named = (options.faults or AIMED, options.ways or DIRECT_WAYS, options.loads or ["ordinary"])
+    drivers = tuple(dict.fromkeys(options.drivers or DRIVERS))
+    return [Trial(fault, (way,), load, drivers) for fault, way, load
+            in itertools.product(*map(dict.fromkeys, named)) if fault in FAULTS]
 
 
 # --- One run ---
 
 
-def start_application(
-    deployment: Deployment, case: Case, old: str, folder: pathlib.Path, undo: contextlib.ExitStack
-) -> pools.Application:
-    """Returns when it has its usual throughput."""
-    if case.way == "haproxy":
-        undo.enter_context(deployment.haproxy())
-    application = pools.Application(deployment.cluster, case.driver, case.load,
-                                    deployment.target(case.way, old), folder / "application.txt")
-    undo.callback(application.close)
-    deployment.cluster.wait_for(application.is_busy, "the sessions of the application")
-    # A figure depends on how old the last lease round, loop or health check is.
+def start_applications(
+    deployment: Deployment, trial: Trial, old: str, folder: pathlib.Path, undo: contextlib.ExitStack
+) -> dict[Case, pools.Application]:
+    """Returns when they have their usual throughput."""
+    for way in trial.ways:
+        undo.enter_context(deployment.proxy(way))
+    applications = {}
+    for case in trial.cases():
+        applications[case] = undo.enter_context(contextlib.closing(pools.Application(
+            deployment.cluster, case.driver, case.load, deployment.target(case.way, old),
+            folder / f"{case.way}-{case.driver}.txt")))
+    for application in applications.values():
+        deployment.cluster.wait_for(application.is_busy, "the sessions of the application")
+    # A figure depends on how old the last lease round, loop or health check is. That moment may lie
+    # anywhere in Patroni's loop of a second.
     time.sleep(WARM_UP + pools.WINDOW + random.random())
-    application.take_usual(time.monotonic())
-    return application
+    for application in applications.values():
+        application.take_usual(time.monotonic())
+    return applications
 
 
 def watch(
-    cluster: Any, old: str, application: pools.Application,
+    cluster: Any, old: str, applications: list[pools.Application],
     cause: "concurrent.futures.Future[None]", begun: float, cap: int,
 ) -> tuple[float, float]:
     """Waits until the throughput is back. Returns since when the next primary serves, and when the
@@ -117,67 +134,80 @@ def watch(
     serves = math.inf
     while True:
         time.sleep(POLL)
-        if cause.done():
+        if is_caused := cause.done():
             cause.result()
         if serves == math.inf and any(
                 cluster.status(name, "/primary") == 200 for name in cluster.nodes if name != old):
             serves = time.monotonic()
         now = time.monotonic()
-        application.read()
-        if application.new:  # After a crash the same node may serve again.
-            serves = min(serves, application.new[0] - application.work)
+        for application in applications:
+            application.read()
+            if application.new:  # After a crash the same node may serve again.
+                serves = min(serves, application.new[0] - application.work)
         # The time of a planned change runs from the last commit of the old primary.
-        stopped = min(application.old[-1], begun + cap)
-        is_back = pools.regained(application.new, application.usual, now) is not None
-        if now > stopped + cap + pools.WINDOW or (now > serves + pools.HANG and is_back):
+        stopped = min(max(application.old[-1] for application in applications), begun + cap)
+        are_back = all(application.is_back(serves, now) for application in applications)
+        if now > stopped + cap + pools.WINDOW or (are_back and is_caused):
             return serves, now
 
 
-def measure(deployment: Deployment, case: Case, cap: int, folder: pathlib.Path) -> Result:
-    cluster, fault = deployment.cluster, FAULTS[case.fault]
+def measure(deployment: Deployment, trial: Trial, cap: int, folder: pathlib.Path) -> Result:
+    """The cluster's figures, and those of each case below "cases"."""
+    cluster, fault = deployment.cluster, FAULTS[trial.fault]
     cluster.checkpoint()
     old = cluster.wait_for_primary()
     with concurrent.futures.ThreadPoolExecutor(1) as thread, contextlib.ExitStack() as undo:
         if fault.meanwhile is not None:
             undo.enter_context(fault.meanwhile(deployment, old))
-        time.sleep(seconds_until_steady(deployment, case))
-        application = start_application(deployment, case, old, folder, undo)
+        time.sleep(seconds_until_steady(deployment, trial))
+        applications = start_applications(deployment, trial, old, folder, undo)
         if fault.before is not None:
             fault.before(deployment, old)
         logs = breakdown.Logs(cluster)
         undo.callback(logs.keep, folder)
         begun, wall = time.monotonic(), time.time()
         cause = thread.submit(fault.cause, deployment, old)
-        serves, now = watch(cluster, old, application, cause, begun, cap)
+        serves, now = watch(cluster, old, list(applications.values()), cause, begun, cap)
     cause.result()
     if serves == math.inf:
         raise RuntimeError(f"no primary after {cap} s")
-    if case.fault != FLOOR:
+    if trial.fault != FLOOR:
         deployment.changed = serves
-    steps = logs.steps(wall, (serves - begun + pools.HANG) * 1000)
+    steps = {name: milliseconds / 1000 for name, milliseconds
+             in logs.steps(wall, (serves - begun + pools.HANG) * 1000).items()}
+    # Without an orderly stop all sessions end at the fault.
+    told = steps.get("PostgreSQL is told to stop", 0) if fault.is_planned else 0
+    ended = steps.get("its sessions have ended", told) if fault.is_planned else 0
     return {
         "old": old,
         "serves": serves - begun,
-        "steps": {name: milliseconds / 1000 for name, milliseconds in steps.items()},
-        **application.judge(begun, fault.is_planned, serves, now),
+        "steps": steps,
+        "cases": {
+            " ".join(case): application.judge(
+                begun, fault.is_planned, (begun + told, begun + ended), serves, now)
+            for case, application in applications.items()},
     }
 
 
-def seconds_until_steady(deployment: Deployment | None, case: Case) -> float:
+def seconds_until_steady(deployment: Deployment | None, trial: Trial) -> float:
     """How long the start of the application has to wait, because the primary is too young."""
-    if deployment is None or not FAULTS[case.fault].is_silent:
+    if deployment is None or not FAULTS[trial.fault].is_silent:
         return 0
     steady = deployment.changed + deployment.steady_seconds - WARM_UP - pools.WINDOW
     return max(0, steady - time.monotonic())
 
 
 def timeline(run: Result) -> str:
-    """The steps of the cluster and of the application, in seconds after the fault."""
+    """The steps of the cluster and of the applications, in seconds after the fault."""
     events = [(0.0, f"the fault begins on {run['old']}"), (run["serves"], "a primary is seen")]
     events += [(at, f"cluster: {step}") for step, at in run["steps"].items()]
-    events += [(at, f"application: {what}") for what, at in run["moments"].items()]
-    lines = [f"{at:8.3f}  {what}" for at, what in sorted(events)]
-    lines += [f"{times:6} x  {message}" for message, times in run["messages"].items()]
+    messages = []
+    for key, seen in run["cases"].items():
+        case = Case(*key.split())
+        who = f"{case.driver}, {case.way}"
+        events += [(at, f"{who}: {what}") for what, at in seen["moments"].items()]
+        messages += [f"{times:6} x  {who}: {text}" for text, times in seen["messages"].items()]
+    lines = [f"{at:8.3f}  {what}" for at, what in sorted(events)] + messages
     return "\n".join(lines) + "\n"
 
 
@@ -223,6 +253,9 @@ class System:
         with production.at_most(STEP, self.deployment.cluster):
             self.deployment.open()
         self.starts_left += 1
+        self.found["version"] = self.deployment.version()
+        if self.name == "release":
+            self.found["title"] = f"pgbaton {self.found['version']}"
         self.found["settings"] = self.deployment.settings
         self.found["ways"] = self.deployment.ways
         return self.deployment
@@ -230,26 +263,34 @@ class System:
     def needs_steady_primary(self) -> bool:
         return self.deployment is not None and self.deployment.steady_seconds > 0
 
-    def takes(self, case: Case) -> bool:
+    def takes(self, trial: Trial) -> bool:
         """A cluster that has never started may offer any way, so each of its runs fails. The floor
         is that of PostgreSQL and the pool, so the first system is enough for it."""
         is_first = self.name == self.options.systems[0]
-        return case.way in self.found.get("ways", WAYS) and (is_first or case.fault != FLOOR)
+        has_ways = set(trial.ways) <= set(self.found.get("ways", WAYS))
+        return has_ways and (is_first or trial.fault != FLOOR)
 
-    def run(self, case: Case) -> None:
-        fault, cap = FAULTS[case.fault], self.options.cap
-        runs = self.found["cases"].setdefault(" ".join(case), [])
-        what = f"{'-'.join(case)}-{len(runs) + 1}"
+    def run(self, trial: Trial) -> None:
+        fault, cap, begun = FAULTS[trial.fault], self.options.cap, time.monotonic()
+        runs = {key: self.found["cases"].setdefault(key, [])
+                for key in map(" ".join, trial.cases())}
+        number = 1 + max(map(len, runs.values()))
+        what = "-".join((trial.fault, *trial.ways, trial.load, str(number)))
         folder = LOGS / self.name / what
         folder.mkdir(parents=True)
-        run = self.attempt(what, STEP + cap, lambda on: measure(on, case, cap, folder))
-        runs.append(run)
+        run = self.attempt(what, STEP + cap, lambda on: measure(on, trial, cap, folder))
+        for key, earlier in runs.items():
+            earlier.append(run if "error" in run else {
+                "serves": run["serves"], "steps": run["steps"], **run["cases"][key]})
         if "error" in run:
             return
         (folder / "timeline.txt").write_text(timeline(run))
+        seen = run["cases"].values()
         print(f"{self.found['title']}, {what}: a primary after {run['serves']:.2f} s, back after "
-              f"{application_tables.seconds([run], cap)} s, {run['errors']} errors for "
-              f"{run['open']} open transactions; usually {run['usual']:.0f} commits a second")
+              f"{' / '.join(application_tables.seconds([each], cap) for each in seen)} s, "
+              f"{sum(each['failed logins'] for each in seen)} failed logins, "
+              f"{sum(each['errors'] for each in seen)} errors; "
+              f"the run took {time.monotonic() - begun:.0f} s")
         print(timeline(run) if self.options.timeline else "", end="", flush=True)
 
         def repair(deployment: Deployment) -> None:
@@ -260,23 +301,37 @@ class System:
         self.attempt(f"{what}-repair", STEP, repair)
 
 
-def choose_next(left: list[tuple[System, Case]]) -> tuple[System, Case]:
+def choose_next(left: list[tuple[System, Trial]]) -> tuple[System, Trial]:
     """A silent fault has to wait until the primary is steady. That time goes to the runs which do
     not change this primary."""
-    silent = [(system, case) for system, case in left
-              if FAULTS[case.fault].is_silent and system.needs_steady_primary()]
-    for system, case in silent:
-        if seconds_until_steady(system.deployment, case) == 0:
-            return system, case
+    silent = [(system, trial) for system, trial in left
+              if FAULTS[trial.fault].is_silent and system.needs_steady_primary()]
+    for system, trial in silent:
+        if seconds_until_steady(system.deployment, trial) == 0:
+            return system, trial
     waiting = {system for system, _ in silent}
-    harmless = [(system, case) for system, case in left
-                if system not in waiting or case.fault == FLOOR]
+    harmless = [(system, trial) for system, trial in left
+                if system not in waiting or trial.fault == FLOOR]
     return (harmless or silent)[0]
+
+
+def measure_costs(system: System, options: argparse.Namespace) -> None:
+    """What the daemons of pgbaton need without a fault."""
+    if not isinstance(system.deployment, deployments.Baton):
+        return
+    if options.has_idle:
+        print(f"{system.found['title']}: {IDLE}", flush=True)
+        system.found[IDLE] = system.attempt(
+            IDLE, STEP, lambda on: overhead.beside_two_haproxies(on, options.runs))
+    if options.has_overhead:
+        print(f"{system.found['title']}: {OVERHEAD}", flush=True)
+        system.found[OVERHEAD] = system.attempt(OVERHEAD, STEP, lambda on: overhead.measure(on, 1))
 
 
 def measure_all(options: argparse.Namespace, results: Result, save: Callable[[], None]) -> None:
     """The systems take turns. A round has each case once, so a drift of the machine's speed
-    affects both systems alike."""
+    affects all systems alike."""
+    end = time.monotonic() + options.minutes * 60
     with contextlib.ExitStack() as undo:
         chosen = [undo.enter_context(contextlib.closing(System(name, options)))
                   for name in options.systems]
@@ -285,18 +340,17 @@ def measure_all(options: argparse.Namespace, results: Result, save: Callable[[],
             print(f"{system.found['title']}: the cluster starts", flush=True)
             system.attempt("start", STEP, lambda _: None)
         for system in chosen:
-            if options.has_overhead and isinstance(system.deployment, deployments.Baton):
-                print(f"{system.found['title']}: {OVERHEAD}", flush=True)
-                system.found[OVERHEAD] = system.attempt(
-                    OVERHEAD, STEP, lambda on: overhead.measure(on, 1))
-                save()
-        for done in range(max(options.runs_of.values(), default=0)):
-            left = [(system, case) for case, runs in options.runs_of.items() for system in chosen
-                    if done < runs and system.takes(case)]
+            measure_costs(system, options)
+            save()
+        for trials in options.rounds:
+            left = [(system, trial) for trial in trials for system in chosen if system.takes(trial)]
             while left:
-                system, case = choose_next(left)
-                left.remove((system, case))
-                system.run(case)
+                system, trial = choose_next(left)
+                if time.monotonic() + seconds_until_steady(system.deployment, trial) > end:
+                    print(f"The {options.minutes} minutes are over, so some rows have fewer runs.")
+                    return
+                left.remove((system, trial))
+                system.run(trial)
                 save()
 
 
@@ -320,7 +374,9 @@ def prepare(options: argparse.Namespace) -> None:
 def main(words: list[str], page: pathlib.Path) -> int:
     options = arguments(words)
     if options.report:
-        application_tables.publish(page, json.loads(RESULTS.read_text()))
+        saved = json.loads(RESULTS.read_text())
+        application_tables.publish(page, saved)
+        print(application_tables.summary(saved))
         return 0
     prepare(options)
     packages = {
@@ -336,7 +392,9 @@ def main(words: list[str], page: pathlib.Path) -> int:
     }
 
     def save() -> None:
-        RESULTS.write_text(json.dumps(results, indent=1))
+        new = RESULTS.with_suffix(".new")
+        new.write_text(json.dumps(results, indent=1))
+        new.replace(RESULTS)
 
     begun = time.monotonic()
     try:

@@ -1,10 +1,11 @@
 """The faults that application.py causes, and the cases that docs/performance.md shows."""
 
 import contextlib
+import itertools
 from collections.abc import Callable
 from typing import NamedTuple
 
-from deployments import Deployment
+from deployments import DIRECT_WAYS, Deployment
 from pools import DRIVERS
 
 
@@ -19,7 +20,7 @@ class Fault(NamedTuple):
 
 
 class Case(NamedTuple):
-    """One application goes through one fault, so that its driver has the cores to itself."""
+    """One application in one fault."""
 
     fault: str
     way: str
@@ -27,7 +28,23 @@ class Case(NamedTuple):
     driver: str
 
 
+class Trial(NamedTuple):
+    """One fault. An application for each of its ways and drivers goes through it, all at once."""
+
+    fault: str
+    ways: tuple[str, ...]
+    load: str = "ordinary"
+    drivers: tuple[str, ...] = tuple(DRIVERS)
+
+    def cases(self) -> list[Case]:
+        return [Case(self.fault, way, self.load, driver)
+                for way, driver in itertools.product(self.ways, self.drivers)]
+
+
 FLOOR = "floor"
+PATCH_DAY = "patch-day"
+# These two are measurements without a fault.
+IDLE = "idle"
 OVERHEAD = "overhead"
 FAULTS = {
     "power": Fault("power cut", Deployment.cut_power, Deployment.power_on, is_silent=True),
@@ -44,23 +61,17 @@ FAULTS |= {
 }
 FAULTS["power-backup"] = FAULTS["power"]._replace(
     title="power cut in a backup", meanwhile=Deployment.backups)
-FAULTS[FLOOR] = Fault("the floor", Deployment.end_sessions, is_planned=True,
-                      before=Deployment.mark_later_sessions)
+FAULTS[PATCH_DAY] = Fault(
+    "patch day", Deployment.reboot, is_planned=True, before=Deployment.reboot_replicas)
+FAULTS[FLOOR] = Fault("the floor", Deployment.end_sessions, is_planned=True)
 
-
-def cases(way: str, load: str, *faults: str) -> list[Case]:
-    return [Case(fault, way, load, driver) for fault in faults for driver in DRIVERS]
-
-
-# The rows of the README, and their floor.
-HEADLINE = [
-    *cases("haproxy", "ordinary", "power", "crash", "switchover", FLOOR),
-    *cases("pgbouncer", "ordinary", "switchover"),
+# The faults for which the project has an aim beside Patroni and the last release.
+AIMED = ("switchover", "crash")
+TIMED = [
+    *(Trial(fault, (way,)) for fault in (*AIMED, FLOOR) for way in DIRECT_WAYS),
+    Trial("switchover", ("pgbouncer",)),
 ]
-# Under the busy load all transactions are open, so there the errors of a failover tell nothing.
-PUBLISHED = [
-    *HEADLINE,
-    *(case._replace(load="busy") for case in HEADLINE),
-    *cases("haproxy", "ordinary", "restart"),
-    *cases("pgbouncer", "ordinary", "power", "crash", "restart"),
-]
+# Its errors are counted, and its time is not shown.
+COUNTED = Trial(PATCH_DAY, ("pgbouncer-client",))
+# Each run needs a minute, so one serves both ways.
+POWER_CUT = Trial("power", DIRECT_WAYS)

@@ -1,58 +1,97 @@
-"""The results of application.py, as the tables of docs/performance.md."""
+"""The results of application.py, as the tables of docs/performance.md and docs/dev/benchmark.md."""
 
 import itertools
 import math
 import pathlib
 import statistics
+from collections.abc import Iterator
 
 import overhead
 import report
-from application_cases import FAULTS, OVERHEAD, Case
-from deployments import WAYS
+from application_cases import AIMED, COUNTED, FAULTS, FLOOR, IDLE, OVERHEAD, PATCH_DAY, Case
+from deployments import DIRECT_WAYS, WAYS
 from pools import DRIVERS, LOADS, Result
 
 BEGIN = "<!-- `make bench BENCH=--application` writes from here. -->\n"
 END = "<!-- `make bench BENCH=--application` writes to here. -->\n"
+AIMS_PAGE = "dev/benchmark.md"  # Beside the page of the users.
+
+OURS, RELEASE, PATRONI = "pgbaton", "release", "patroni-fastest"
+# The most that our time may be, as a share of theirs.
+SHARES = {PATRONI: 0.2, RELEASE: 1.1}
+MORE_PERCENT = 1  # Of a core, which an idle primary may need beyond that of the last release.
 
 
 def good(runs: list[Result]) -> list[Result]:
     return [run for run in runs if "error" not in run]
 
 
+def runs_of(results: Result, system: str, case: Case) -> list[Result]:
+    return list(results["systems"].get(system, {}).get("cases", {}).get(" ".join(case), []))
+
+
+def measured_cases(results: Result) -> Iterator[Case]:
+    faults = dict.fromkeys([*AIMED, *FAULTS])
+    for load, fault, way, driver in itertools.product(LOADS, faults, WAYS, DRIVERS):
+        case = Case(fault, way, load, driver)
+        if any(runs_of(results, system, case) for system in results["systems"]):
+            yield case
+
+
+def titles(case: Case) -> list[str]:
+    load = "" if case.load == "ordinary" else f", {case.load}"
+    return [FAULTS[case.fault].title + load, WAYS[case.way], DRIVERS[case.driver]]
+
+
+def times(runs: list[Result]) -> list[float]:
+    """A run that has reached the cap counts as the longest."""
+    return sorted(run.get("back", math.inf) for run in good(runs))
+
+
+def median(runs: list[Result]) -> float:
+    """NaN if no run has a figure."""
+    return statistics.median(times(runs) or [math.nan])
+
+
+def total(runs: list[Result], key: str) -> int:
+    return sum(run[key] for run in good(runs))
+
+
 def seconds(runs: list[Result], cap: int) -> str:
-    """The median and the range. A run that has reached the cap counts as the longest."""
+    """The median and the range."""
     def text(value: float) -> str:
         return f"over {cap}" if value == math.inf else f"{value:.2f}"
 
-    times = sorted(run.get("back", math.inf) for run in good(runs))
-    if not times:
+    found = times(runs)
+    if not found:
         return "failed" if runs else "-"
-    spread = f" ({text(times[0])} to {text(times[-1])})" if times[0] != times[-1] else ""
-    failed = f"; {len(runs) - len(times)} failed" if len(times) < len(runs) else ""
-    return f"{text(statistics.median(times))}{spread}{failed}"
-
-
-def errors(runs: list[Result]) -> str:
-    if not good(runs):
-        return "-"
-    failed, were_open = (sum(run[key] for run in good(runs)) for key in ("errors", "open"))
+    spread = f" ({text(found[0])} to {text(found[-1])})" if found[0] != found[-1] else ""
+    failed = f"; {len(runs) - len(found)} failed" if len(found) < len(runs) else ""
     hung = max(run["hung"] for run in good(runs))
-    return f"{failed} / {were_open}" + (f"; up to {hung} sessions hang" if hung else "")
+    hanging = f"; up to {hung} sessions hang" if hung else ""
+    return f"{text(median(runs))}{spread}{failed}{hanging}"
 
 
-def load_table(results: Result, load: str) -> str:
-    systems = list(results["systems"].values())
+def verdict(is_met: bool) -> str:
+    return "met" if is_met else "**missed**"
+
+
+# --- For users ---
+
+
+def times_table(results: Result) -> str:
+    systems = results["systems"]
     rows = []
-    for way, fault, driver in itertools.product(WAYS, FAULTS, DRIVERS):
-        key = " ".join(Case(fault, way, load, driver))
-        runs = [system["cases"].get(key, []) for system in systems]
-        if any(runs):
-            rows.append([FAULTS[fault].title, WAYS[way], DRIVERS[driver],
-                         max(map(len, runs)),
-                         *(seconds(each, results["cap"]) for each in runs), *map(errors, runs)])
-    head = [f"{load} load", "way", "driver", "runs",
-            *(f"{system['title']}: seconds" for system in systems),
-            *(f"{system['title']}: errors / open" for system in systems)]
+    for case in measured_cases(results):
+        if case.fault not in (FLOOR, PATCH_DAY):
+            runs = [runs_of(results, system, case) for system in systems]
+            counts = dict.fromkeys(str(len(each)) for each in runs if each)
+            refused = (str(total(each, "failed logins")) if good(each) else "-" for each in runs)
+            rows.append([*titles(case), " / ".join(counts),
+                         *(seconds(each, results["cap"]) for each in runs), " / ".join(refused)])
+    head = ["fault", "way", "client", "runs",
+            *(f"{system['title']}: seconds" for system in systems.values()),
+            "failed logins, in the same order"]
     return str(report.table(head, rows)) if rows else ""
 
 
@@ -61,16 +100,115 @@ def cluster_table(results: Result) -> str:
     systems = list(results["systems"].values())
     rows = []
     for name, fault in FAULTS.items():
-        times = [[run["serves"] for key, runs in system["cases"].items()
-                  if Case(*key.split()).fault == name for run in good(runs)] for system in systems]
-        if any(times) and not fault.is_planned:
-            rows.append([fault.title, *map(report.median_and_range, times)])
+        # The applications of one run have the same figure.
+        found = [list({run["serves"] for key, runs in system["cases"].items()
+                       if Case(*key.split()).fault == name for run in good(runs)})
+                 for system in systems]
+        if any(found) and not fault.is_planned:
+            rows.append([fault.title, *map(report.median_and_range, found)])
     head = ["seconds until a primary serves", *(system["title"] for system in systems)]
     return str(report.table(head, rows)) if rows else ""
 
 
+def readme_table(results: Result) -> str:
+    """The medians alone, in the order of the drivers."""
+    def cell(system: str, cases: list[Case]) -> str:
+        found = [median(runs_of(results, system, case)) for case in cases]
+        return ", ".join(f"over {results['cap']} s" if each == math.inf else f"{each:.1f} s"
+                         for each in found if not math.isnan(each)) or "not measured"
+
+    shown = [case for case in measured_cases(results) if case.fault not in (FLOOR, PATCH_DAY)]
+    rows = []
+    for names, group in itertools.groupby(shown, lambda case: titles(case)[:2]):
+        cases = list(group)
+        rows.append([*names, cell(OURS, cases), cell(PATRONI, cases)])
+    head = ["for the README", "way", "pgbaton", "Patroni and etcd"]
+    return str(report.table(head, rows)) if rows else ""
+
+
+# --- The aims ---
+
+
+def share(results: Result, case: Case, other: str) -> str:
+    ours, theirs = (median(runs_of(results, system, case)) for system in (OURS, other))
+    if math.isnan(ours) or math.isnan(theirs) or theirs == 0:
+        return "-"
+    if ours == math.inf:
+        return verdict(False)
+    # They may need much longer than the cap.
+    ratio = ours / min(theirs, results["cap"])
+    bound = "below " if theirs == math.inf else ""
+    return f"{bound}{ratio:.2f}, {verdict(ratio <= SHARES[other])}"
+
+
+def aims_table(results: Result) -> str:
+    rows = []
+    for case in measured_cases(results):
+        runs = runs_of(results, OURS, case)
+        if case.fault in AIMED and good(runs):
+            floor = runs_of(results, OURS, case._replace(fault=FLOOR))
+            above = median(runs) - median(floor)
+            rows.append([
+                *titles(case), seconds(floor, results["cap"]),
+                f"{above:.2f}" if math.isfinite(above) else "-",
+                share(results, case, PATRONI), share(results, case, RELEASE),
+                f"{total(runs, 'errors')} / {total(runs, 'open')}"])
+    head = ["fault", "way", "client", "the floor, seconds", "above the floor, seconds",
+            f"share of Patroni's time; aim {SHARES[PATRONI]}",
+            f"share of the last release's time; aim {SHARES[RELEASE]}", "errors / open"]
+    return str(report.table(head, rows)) if rows else ""
+
+
+def logins_row(results: Result) -> list[str]:
+    cases = [case for case in measured_cases(results)
+             if case.fault == "switchover" and case.way in DIRECT_WAYS]
+    found = [[run for case in cases for run in good(runs_of(results, system, case))]
+             for system in (OURS, RELEASE)]
+    return ["failed logins in all switchovers, on both ways", "none",
+            *(str(total(runs, "failed logins")) if runs else "-" for runs in found),
+            verdict(total(found[0], "failed logins") == 0) if found[0] else "-"]
+
+
+def patch_day_row(results: Result) -> list[str]:
+    def cell(runs: list[Result]) -> str:
+        return (f"{total(runs, 'errors')} errors / {total(runs, 'open')} open; "
+                f"{total(runs, 'other errors')} of the errors were not open")
+
+    found = [[run for case in COUNTED.cases() for run in good(runs_of(results, system, case))]
+             for system in (OURS, RELEASE)]
+    return ["a client's PgBouncer, with the file that `setup` writes for it, on patch day",
+            "only open transactions fail", *(cell(runs) if runs else "-" for runs in found),
+            verdict(total(found[0], "other errors") + total(found[0], "hung") == 0)
+            if found[0] else "-"]
+
+
+def idle_row(results: Result) -> list[str]:
+    ours, theirs = (results["systems"].get(system, {}).get(IDLE, {}).get("percent", [])
+                    for system in (OURS, RELEASE))
+    judged = "-"
+    if ours and theirs:
+        more = statistics.median(ours) - statistics.median(theirs)
+        judged = f"{more:+.2f}, {verdict(more <= MORE_PERCENT)}"
+    return ["an idle primary with two HAProxies, % of a core", f"at most {MORE_PERCENT} more",
+            report.median_and_range(ours), report.median_and_range(theirs), judged]
+
+
+def other_aims_table(results: Result) -> str:
+    rows = [row(results) for row in (logins_row, patch_day_row, idle_row)]
+    rows = [row for row in rows if row[2:4] != ["-", "-"]]
+    release = results["systems"].get(RELEASE, {}).get("title", "the last release")
+    return str(report.table(["", "aim", "pgbaton", release, "result"], rows)) if rows else ""
+
+
+def aims(results: Result) -> str:
+    return "\n".join(filter(None, (aims_table(results), other_aims_table(results))))
+
+
+# --- All of it ---
+
+
 def summary(results: Result) -> str:
-    parts = [*(load_table(results, load) for load in LOADS), cluster_table(results)]
+    parts = [times_table(results), cluster_table(results), aims(results), readme_table(results)]
     costs = {system["title"]: system[OVERHEAD]
              for system in results["systems"].values() if OVERHEAD in system}
     if costs:
@@ -85,7 +223,9 @@ def failures(results: Result) -> list[str]:
 
 def publish(page: pathlib.Path, results: Result) -> None:
     versions = ", ".join(f"{title} {version}" for title, version in results["versions"].items())
-    lines = ["The daemon's cost is one run.", f"{versions}."]
-    lines += [f"Failed: {failure[:200]}" for failure in failures(results)]
+    lines = [f"{versions}.", *(f"Failed: {failure[:200]}" for failure in failures(results))]
     notes = "".join(f"- {line}\n" for line in lines)
-    report.replace(page, BEGIN, END, f"{summary(results)}\n{notes}{report.machine_text(results)}")
+    report.replace(page, BEGIN, END,
+                   f"{times_table(results)}\n{notes}{report.machine_text(results)}")
+    report.replace(page.parent / AIMS_PAGE, BEGIN, END,
+                   f"{aims(results)}\n{cluster_table(results)}")

@@ -16,6 +16,7 @@ EPOCH = re.compile(r"epoch (\d+): (.*)")
 STEPS = [
     ("death seen", r"PostgreSQL is gone|PostgreSQL died", False),
     ("PostgreSQL is told to stop", r"received (fast|immediate) shutdown request", False),
+    ("its sessions have ended", r"shutting down$", False),
     ("PostgreSQL has stopped", r"database system is shut down", False),
     ("PostgreSQL fenced", r"pgbaton-guard: phase=idle was=(killing|fencing)", False),
     ("end of its WAL known", r'action="stop" done', False),

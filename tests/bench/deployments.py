@@ -39,6 +39,7 @@ WAYS = {
     "haproxy": "HAProxy",
     "pgbouncer": "PgBouncer",
     "pgbouncer-primary": "PgBouncer of the primary",
+    "pgbouncer-client": "PgBouncer of the client",
 }
 DIRECT_WAYS = ("address", "haproxy")
 
@@ -53,6 +54,10 @@ class Deployment(abc.ABC):
         self.cluster = cluster
         self.settings = settings
         self.changed = time.monotonic()  # The primary has served since then, or longer.
+
+    @abc.abstractmethod
+    def version(self) -> str:
+        """That of the daemon."""
 
     @abc.abstractmethod
     def install(self) -> None:
@@ -113,12 +118,17 @@ class Deployment(abc.ABC):
     def target(self, way: str, primary: str) -> pools.Target:
         if way == "address":
             return pools.Target([ADDRESS], lab.POSTGRES_PORT)
-        if way == "haproxy":
-            return pools.Target([self.cluster.net.addresses["client"]], lab.WRITE_PORT)
+        if way in ("haproxy", "pgbouncer-client"):
+            port = lab.WRITE_PORT if way == "haproxy" else pooler.PORT
+            return pools.Target([self.cluster.net.addresses["client"]], port)
         # The drivers take the first host that answers.
         others = [name for name in self.cluster.nodes if name != primary]
         names = [primary, *others] if way == "pgbouncer-primary" else [*others, primary]
         return pools.Target([self.cluster.nodes[name].address for name in names], pooler.PORT)
+
+    def proxy(self, way: str) -> contextlib.AbstractContextManager[None]:
+        """What this way needs on the machine of the application, until the end of the block."""
+        return self.haproxy() if way == "haproxy" else contextlib.nullcontext()
 
     @contextlib.contextmanager
     def haproxy(self) -> Iterator[None]:
@@ -168,12 +178,10 @@ class Deployment(abc.ABC):
 
     def end_sessions(self, name: str) -> None:
         """The primary stays healthy, so the application needs only the time to fill its pool."""
-        self.cluster.sql(name, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-                         " WHERE datname = %s", pools.DATABASE)
-
-    def mark_later_sessions(self, name: str) -> None:
         self.cluster.sql(name, f"ALTER DATABASE {pools.DATABASE} SET {pools.GENERATION} = %s",
                          secrets.token_hex(4))
+        self.cluster.sql(name, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                         " WHERE datname = %s", pools.DATABASE)
 
     def shut_down(self, name: str) -> None:
         self.stop_services(name)
@@ -185,6 +193,18 @@ class Deployment(abc.ABC):
             self.ip(name, "addr", "flush", "dev", "eth0", "to", f"{ADDRESS}/32")
         self.mend_link(name)
         self.start_services(name)
+
+    def reboot(self, name: str) -> None:
+        """Returns when the cluster is whole again."""
+        self.shut_down(name)
+        self.cluster.wait_for_another_primary(name)
+        self.power_on(name)
+        self.wait_until_ready()
+
+    def reboot_replicas(self, primary: str) -> None:
+        for name in self.cluster.nodes:
+            if name != primary:
+                self.reboot(name)
 
 
 def systemctl() -> str:
@@ -222,20 +242,23 @@ class SetupLab(systems.QuorumLab):
 class Baton(Deployment):
     """What `setup` and `join` of one build make on empty machines."""
 
+    ways = tuple(WAYS)
     steady_seconds = systems.STEADY_SECONDS
 
     def __init__(self, build: pathlib.Path, is_shipped: bool = True) -> None:
         super().__init__(SetupLab(), SHIPPED if is_shipped else BARE)
         self.is_shipped = is_shipped
         self.build = build
-        self.has_pgbouncer = build == lab.BUILD  # The last release lacks `pgbouncer enable`.
-        self.ways = tuple(WAYS) if self.has_pgbouncer else DIRECT_WAYS
         self.machines: dict[str, Any] = {}
+        self.client: Any = None  # The machine of the application, once it needs files of its own.
 
     def run(self, name: str, *command: str) -> None:
         status, said = self.machines[name].run(*command)
         if status != 0:
             raise RuntimeError(f"{' '.join(command)} on {name}: {said}")
+
+    def version(self) -> str:
+        return str(net.run(str(self.build / "pgbaton"), "--version").split()[1].split("+")[0])
 
     def install(self) -> None:
         self._make_machines()
@@ -258,13 +281,12 @@ class Baton(Deployment):
             lambda: sum(m.get("pending_restart", 0) for m in self.cluster.members().values())
             == len(self.machines), "a pending restart of all nodes")
         self.run("n1", "pgbatonctl", "restart", settings["scope"], "--force")
-        if self.has_pgbouncer:
-            for name, machine in self.machines.items():
-                self.cluster.wait_until_ready()
-                pgbouncers.install(machine)
-                self.run(name, "pgbatonctl", "pgbouncer", "enable")
-                (self.cluster.nodes[name].dir / "pgbouncer.log").symlink_to(
-                    machine.root / "var/log/pgbouncer")
+        for name, machine in self.machines.items():
+            self.cluster.wait_until_ready()
+            pgbouncers.install(machine)
+            self.run(name, "pgbatonctl", "pgbouncer", "enable")
+            (self.cluster.nodes[name].dir / "pgbouncer.log").symlink_to(
+                machine.root / "var/log/pgbouncer")
 
     def _make_machines(self) -> None:
         programs = self.cluster.dir / "bin"
@@ -306,6 +328,33 @@ class Baton(Deployment):
     def haproxy_file(self) -> str:
         return str((self.machines["n1"].root / "etc/pgbaton/haproxy.cfg").read_text())
 
+    def proxy(self, way: str) -> contextlib.AbstractContextManager[None]:
+        return self.pgbouncer_of_client() if way == "pgbouncer-client" else super().proxy(way)
+
+    @contextlib.contextmanager
+    def pgbouncer_of_client(self) -> Iterator[None]:
+        """With the file that `setup` writes for it, and the two files that this names."""
+        self.client = self.client or self.new_machine("client")
+        pgbouncers.install(self.client)
+        folder = self.client.root / "etc/pgbouncer"
+        shutil.copyfile(self.machines["n1"].root / "etc/pgbaton/pgbouncer.ini",
+                        folder / "pgbouncer.ini")
+        roles = self.cluster.sql(None, "SELECT rolname, rolpassword FROM pg_authid"
+                                 " WHERE rolname = ANY(%s)", list(pools.DRIVERS))
+        (folder / "userlist.txt").write_text(
+            "".join(f'"{role}" "{secret}"\n' for role, secret in roles))
+        if self.is_shipped:
+            shutil.copyfile(self.cluster.authority_file, folder / "ca.crt")
+        socket = self.client.root / pgbouncers.SOCKET
+        socket.unlink(missing_ok=True)  # One that was killed has left it.
+        command = self.client.inside(
+            *systems.AS_POSTGRES, pgbouncers.PROGRAM, "/etc/pgbouncer/pgbouncer.ini")
+        with (self.cluster.dir / "pgbouncer-client.log").open("a") as log, self.cluster.running(
+            "client", command, stdout=log, stderr=subprocess.STDOUT
+        ):
+            self.cluster.wait_for(socket.exists, "the PgBouncer of the client")
+            yield
+
     def switch_over(self, old: str) -> None:
         self.run(old, "pgbatonctl", "switchover", "--leader", old, "--force")
 
@@ -319,19 +368,17 @@ class Baton(Deployment):
 
     def stop_services(self, name: str) -> None:
         self.run(name, "systemctl", "stop", "pgbaton")
-        if self.has_pgbouncer:
-            file = self.machines[name].root / pgbouncers.PID_FILE
-            os.kill(lab.living(file), signal.SIGINT)  # As Debian's unit does.
-            self.cluster.wait_for(lambda: lab.living(file) is None, "the end of PgBouncer")
+        file = self.machines[name].root / pgbouncers.PID_FILE
+        os.kill(lab.living(file), signal.SIGINT)  # As Debian's unit does.
+        self.cluster.wait_for(lambda: lab.living(file) is None, "the end of PgBouncer")
 
     def start_services(self, name: str) -> None:
         self.machines[name].cut_power()
         self.machines[name].boot()
         mount_repository(self.machines[name])
         self.run(name, "systemctl", "enable", "--now", "pgbaton")
-        if self.has_pgbouncer:
-            pgbouncers.install(self.machines[name])
-            self.run(name, "systemctl", "restart", pgbouncers.UNIT)
+        pgbouncers.install(self.machines[name])
+        self.run(name, "systemctl", "restart", pgbouncers.UNIT)
 
 
 class Patroni(Deployment):
@@ -343,6 +390,9 @@ class Patroni(Deployment):
         cluster = systems.FullPatroniLab(systems.PATRONI_FASTEST)
         super().__init__(cluster, cluster.settings_text)
         self.vip_managers: dict[str, Any] = {}
+
+    def version(self) -> str:
+        return str(net.run(systems.newest_patroni(), "--version").split()[-1])
 
     def install(self) -> None:
         # The vip-manager of Debian 12 knows only version 2 of etcd's API.

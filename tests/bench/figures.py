@@ -14,7 +14,6 @@ import time
 
 import lab
 
-TICK = os.sysconf("SC_CLK_TCK")
 WRK_SECONDS = 5
 WRK_CONNECTIONS = 8
 REQUESTS = ("GET /primary", "OPTIONS /primary", "GET /cluster", "GET /patroni", "GET /metrics")
@@ -60,8 +59,12 @@ def managers(cluster, name):
     return found
 
 
+def cpu_seconds(pid):
+    """The clock of clock_getcpuclockid(). /proc has only hundredths of a second."""
+    return time.clock_gettime((~pid << 3) | 2)
+
+
 def process_figures(pid):
-    stat = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     rollup = pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text()
     io = dict(
         line.split(": ") for line in pathlib.Path(f"/proc/{pid}/io").read_text().splitlines()
@@ -70,7 +73,7 @@ def process_figures(pid):
         line.split(":")[0]: int(line.split()[1]) for line in rollup.splitlines() if " kB" in line
     }
     return {
-        "cpu": (int(stat[11]) + int(stat[12])) / TICK,
+        "cpu": cpu_seconds(pid),
         "rss": kilobytes["Rss"] * 1024,
         "pss": kilobytes["Pss"] * 1024,
         "written": int(io["write_bytes"]),

@@ -1,4 +1,4 @@
-"""What sessions at the floating address add to the daemons."""
+"""What sessions at the floating address, and the checks of HAProxy, add to the daemons."""
 
 import base64
 import collections
@@ -8,6 +8,7 @@ import hashlib
 import hmac
 import itertools
 import os
+import pathlib
 import statistics
 import threading
 import time
@@ -23,6 +24,7 @@ import report
 from pools import Result
 
 SECONDS = 8  # For each load.
+IDLE_SECONDS = 3  # For each run with two HAProxies.
 SESSIONS = 2000
 RATE = 500  # New sessions a second. Each stays for a second.
 THREADS = 8
@@ -108,6 +110,21 @@ def measure(deployment: deployments.Deployment, runs: int) -> Result:
     if cluster.epoch() != epoch:
         raise RuntimeError("the primary has changed under the load")
     return results
+
+
+def beside_two_haproxies(deployment: deployments.Deployment, runs: int) -> Result:
+    """The per cent of a core that daemon and guard of an idle primary need in each run.
+
+    The two HAProxies share the ports of one machine, and each makes its own checks.
+    """
+    deployment.wait_until_served_for(production.CALM)
+    with deployment.haproxy(), deployment.haproxy():
+        found = [figures.idle(deployment.cluster, IDLE_SECONDS) for _ in range(runs)]
+        running = [pid for pid in deployment.cluster.net.pids("client")
+                   if pathlib.Path(f"/proc/{pid}/comm").read_text() == "haproxy\n"]
+    if len(running) != 2:
+        raise RuntimeError(f"{len(running)} HAProxies have run, and not two; see haproxy.log")
+    return {"percent": [cost([run], "primary", "cpu_percent") for run in found]}
 
 
 def cost(runs: list[Result], role: str, key: str) -> float:

@@ -1,5 +1,6 @@
-"""pool_psycopg.py DSN SESSIONS PERIOD PAUSE STATEMENT: an application on psycopg 3 and its pool.
+"""pool_psycopg.py pool|login DSN SESSIONS PERIOD PAUSE STATEMENT: an application on psycopg 3.
 
+It takes its sessions from psycopg's pool, or logs in for each request, as PHP and Django do.
 It sets no time-out and no keepalive, and the driver prepares the statement as it does by default.
 pools.py describes the lines that it prints.
 """
@@ -8,6 +9,7 @@ import os
 import sys
 import threading
 import time
+from collections.abc import Callable
 from typing import Any
 
 import psycopg
@@ -25,26 +27,53 @@ def await_turn(share: float, period: float) -> None:
         time.sleep((share * period - time.monotonic()) % period)
 
 
-def work(pool: Any, session: int, period: float, pause: float, statement: str) -> None:
-    while True:
+class TellingConnection(psycopg.Connection[Any]):
+    """The pool hides the logins that fail."""
+
+    @classmethod
+    def connect(cls, *arguments: Any, **options: Any) -> Any:
         try:
-            with pool.connection() as connection:
-                say(session, "begin")
-                [server] = connection.execute(statement).fetchone()
-            say(session, "ok", server)
-            await_turn(session / pool.min_size, period)
+            return super().connect(*arguments, **options)
         except psycopg.Error as error:
-            say(session, "error", error)
-            time.sleep(pause)
+            say(-1, "refused", error)
+            raise
 
 
-def main(dsn: str, sessions: str, period: str, pause: str, statement: str) -> None:
-    pool = psycopg_pool.ConnectionPool(dsn, min_size=int(sessions))
+def with_pool(dsn: str, sessions: int, statement: str) -> Callable[[int], object]:
+    pool = psycopg_pool.ConnectionPool(dsn, min_size=sessions, connection_class=TellingConnection)
     pool.wait()
-    threads = [
-        threading.Thread(target=work, args=(pool, session, float(period), float(pause), statement))
-        for session in range(int(sessions))
-    ]
+
+    def request(session: int) -> object:
+        with pool.connection() as connection:
+            say(session, "begin")
+            return connection.execute(statement).fetchall()[0][0]
+
+    return request
+
+
+def with_login(dsn: str, statement: str) -> Callable[[int], object]:
+    def request(session: int) -> object:
+        say(session, "begin")
+        with TellingConnection.connect(dsn) as connection:
+            return connection.execute(statement).fetchall()[0][0]
+
+    return request
+
+
+def main(kind: str, dsn: str, count: str, period: str, pause: str, statement: str) -> None:
+    sessions = int(count)
+    request = with_pool(dsn, sessions, statement) if kind == "pool" else with_login(dsn, statement)
+
+    def work(session: int) -> None:
+        while True:
+            try:
+                say(session, "ok", request(session))
+                await_turn(session / sessions, float(period))
+            except psycopg.Error as error:
+                say(session, "error", error)
+                time.sleep(float(pause))
+
+    threads = [threading.Thread(target=work, args=(session,)) for session in range(sessions)]
     for thread in threads:
         thread.start()
     for thread in threads:

@@ -1,8 +1,9 @@
-"""Applications with a pool of sessions, and what they have seen of a fault.
+"""Applications with a pool of sessions or with a login for each request, and what they have seen.
 
 Each application is a process that prints lines "TIME SESSION EVENT TEXT", with the time of
-CLOCK_MONOTONIC. The events are `begin` when the pool has given the session a connection, `ok` with
-the server that has committed, and `error` with the message. A server is known by the time at which
+CLOCK_MONOTONIC. The events are `begin` when the pool has given the session a connection, or before
+the login of a request, `ok` with the server that has committed, `error` with the message, and
+`refused` with that of a login that has failed. A server is known by the time at which
 its postmaster started, because an address may float. The parameter GENERATION tells old sessions of
 one server from new ones.
 """
@@ -25,16 +26,18 @@ CLASSES = lab.ROOT / "build/bench/classes"
 JARS = [f"/usr/share/java/{name}.jar"
         for name in ("postgresql", "HikariCP", "slf4j-api", "slf4j-nop")]
 
-DRIVERS = {"psycopg": "psycopg", "jdbc": "JDBC"}  # Each has a role of its name.
+# Each has a role of its name.
+DRIVERS = {"psycopg": "psycopg", "jdbc": "JDBC", "login": "a login for each request"}
 DATABASE = "app"
 PASSWORD = "bench-application"
 GENERATION = "bench.generation"
-SESSIONS = 32
+# As many logins as a pool has transactions would need all cores.
+SESSIONS = {"psycopg": 32, "jdbc": 32, "login": 4}
 SHARE = 0.9
 # All in seconds.
 PERIOD = 0.2  # Each session makes one transaction in this time.
 PAUSE = 0.05  # A session waits for this long after an error.
-WINDOW = 2.0  # Over this time the usual throughput is measured, and a throughput has to last.
+WINDOW = 1.0  # Over this time the usual throughput is measured, and a throughput has to last.
 HANG = 3.0
 
 # For how long a transaction sleeps in the server. Its session rests until its next turn.
@@ -57,9 +60,10 @@ def command(driver: str, target: Target, work: float) -> list[str]:
     url = f"postgresql://{hosts}/{DATABASE}?user={driver}&password={PASSWORD}"
     statement = (f"INSERT INTO orders SELECT now() FROM pg_sleep({work}) RETURNING concat("
                  f"pg_postmaster_start_time(), current_setting('{GENERATION}', true))")
-    load = [str(SESSIONS), str(PERIOD if work < PERIOD else 0), str(PAUSE), statement]
-    if driver == "psycopg":
-        return [sys.executable, "-B", str(HERE / "pool_psycopg.py"), url, *load]
+    load = [str(SESSIONS[driver]), str(PERIOD if work < PERIOD else 0), str(PAUSE), statement]
+    if driver != "jdbc":
+        kind = "pool" if driver == "psycopg" else "login"
+        return [sys.executable, "-B", str(HERE / "pool_psycopg.py"), kind, url, *load]
     compile_java()
     return ["java", "-cp", ":".join([*JARS, str(CLASSES)]), "PoolJdbc", f"jdbc:{url}", *load]
 
@@ -88,6 +92,7 @@ class Application:
         self, cluster: Any, driver: str, load: str, target: Target, log: pathlib.Path
     ) -> None:
         self.work = LOADS[load]
+        self.sessions = SESSIONS[driver]
         self.problems = log.with_suffix(".stderr")
         with log.open("w") as out, self.problems.open("w") as err:
             self.process = cluster.net.popen(
@@ -100,6 +105,8 @@ class Application:
         self.old: list[float] = []  # When the first server committed.
         self.new: list[float] = []  # When any other did.
         self.errors: list[tuple[float, str]] = []
+        self.failed: list[float] = []  # When each transaction that has failed began.
+        self.refusals: list[tuple[float, str]] = []  # The logins that have failed.
         self.served: set[str] = set()  # The sessions that have committed.
         self.running: dict[str, float] = {}  # Since when each session waits for its answer.
         self.ended: list[tuple[str, float, float]] = []  # Session, begin and end.
@@ -122,8 +129,13 @@ class Application:
         if event == "begin":
             self.running[session] = moment
             return
-        self.ended.append((session, self.running.pop(session, moment), moment))
+        if event == "refused":
+            bisect.insort(self.refusals, (moment, text))
+            return
+        begun = self.running.pop(session, moment)
+        self.ended.append((session, begun, moment))
         if event == "error":
+            self.failed.append(begun)
             bisect.insort(self.errors, (moment, text))
         else:
             self.served.add(session)
@@ -133,13 +145,20 @@ class Application:
     def is_busy(self) -> bool:
         """Has each session committed? They begin when the pool is full."""
         self.read()
-        return len(self.served) == SESSIONS
+        return len(self.served) == self.sessions
 
     def take_usual(self, now: float) -> None:
         self.read()
         self.usual = count(self.old, now - WINDOW, now) / WINDOW
-        if self.new or self.errors or self.usual == 0:
-            raise RuntimeError(f"the application was disturbed before the fault: {self.errors[:1]}")
+        problems = self.errors + self.refusals
+        if self.new or problems or self.usual == 0:
+            raise RuntimeError(f"the application was disturbed before the fault: {problems[:1]}")
+
+    def is_back(self, serves: float, now: float) -> bool:
+        """Has the throughput lasted, and is it clear which sessions hang?"""
+        may_hang = now <= serves + HANG and any(
+            now - begun > WINDOW / 2 for begun in self.running.values())
+        return not may_hang and regained(self.new, self.usual, now) is not None
 
     def transactions(self, now: float) -> list[tuple[str, float, float]]:
         return self.ended + [(session, begun, now) for session, begun in self.running.items()]
@@ -149,8 +168,13 @@ class Application:
         return len({session for session, begun, end in self.transactions(now)
                     if end - max(begun, serves) > HANG})
 
-    def judge(self, fault: float, is_planned: bool, serves: float, now: float) -> Result:
-        """What it has seen, in seconds after the fault. A moment that has not come is missing."""
+    def judge(
+        self, fault: float, is_planned: bool, ending: tuple[float, float], serves: float, now: float
+    ) -> Result:
+        """What it has seen, in seconds after the fault. A moment that has not come is missing.
+
+        `ending` is the time in which the old primary has ended its sessions.
+        """
         # A planned change prepares while the old primary serves.
         stopped = max(fault, self.old[-1]) if is_planned else fault
         regained_at = regained(self.new, self.usual, now)
@@ -159,15 +183,22 @@ class Application:
             "last commit of the old primary": self.old[-1],
             "first error": self.errors[0][0] if self.errors else None,
             "last error": self.errors[-1][0] if self.errors else None,
+            "first failed login": self.refusals[0][0] if self.refusals else None,
+            "last failed login": self.refusals[-1][0] if self.refusals else None,
             "first transaction that succeeds begins": self.new[0] - self.work if self.new else None,
             "90 % are back": back,
         }
         found: Result = {
             "usual": self.usual,
             "errors": len(self.errors),
-            "open": sum(begun <= fault < end for _, begun, end in self.transactions(now)),
+            "open": sum(begun <= ending[1] and end > ending[0]
+                        for _, begun, end in self.transactions(now)),
+            "other errors": sum(not ending[0] - WINDOW <= begun <= ending[1]
+                                for begun in self.failed),
+            "failed logins": len(self.refusals),
             "hung": self.hung(serves, now),
-            "messages": dict(collections.Counter(text for _, text in self.errors).most_common(3)),
+            "messages": dict(collections.Counter(
+                text for _, text in self.errors + self.refusals).most_common(4)),
             "moments": {name: at - fault for name, at in moments.items() if at is not None},
         }
         return found if back is None else found | {"back": max(0.0, back - stopped)}
