@@ -104,8 +104,13 @@ static enum long_work_answer look(struct ctl *ctl, const char *name, char why[SE
     struct err err;
 
     text_init(&text, why, SENTENCE_SIZE);
-    if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+    if (ctl_cluster(ctl, ctl->scope, &cluster, &err) != STATUS_OK) {
         text_addf(&text, "it is not known whether long work runs on %s: %s", name, err.text);
+        return LONG_WORK_RUNS;
+    }
+    /* The node that answers may be cut off from a primary that serves. */
+    if (member_find_leader(cluster) == NULL) {
+        text_addf(&text, "no primary is known, so nobody tells whether long work runs on %s", name);
         return LONG_WORK_RUNS;
     }
     return long_work_ask(ctl, member_find(cluster, name), &text);

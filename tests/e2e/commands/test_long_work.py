@@ -11,6 +11,7 @@ import pytest
 from lab import BUILD as PROGRAMS
 from lab import clean_environment
 from release import Release, switch, upgrade
+from test_cli import make_cluster  # noqa: F401
 
 SECRET = "card-4111"
 BUILD = r'CREATE INDEX CONCURRENTLY of the role "app" in the database "postgres" \(pid \d+, for \d'
@@ -74,6 +75,18 @@ def test_a_wrong_defer_is_refused(lab):
                   "switchover --defer 5 --scheduled now", "restart --defer 5 --scheduled now"):
         done = lab.ctl(*words.split(), on="n1", check=False)
         assert done.returncode == 2 and "--defer" in done.stderr, words
+
+
+@pytest.mark.parametrize("primary, words", [
+    ({}, "pgbaton before 0.7.0 does not tell"),
+    ({"long_work": {"known": False}}, "no recent look"),
+    ({"role": "replica"}, "no primary is known"),
+    ({"long_work": {"known": True, "count": 1, "text": "of \x1b[2J"}}, r"of \x1b[2J")])
+def test_defer_stops_no_primary_that_is_not_known_to_be_free(cluster, primary, words):
+    cluster.view["members"][0].update(primary)
+    done = cluster.ctl("restart", cluster.view["scope"], "n1", "--force", "--defer", "0")
+    assert done.returncode == 1 and words in done.stderr
+    assert "POST /restart" not in cluster["n1"].calls()
 
 
 def test_an_index_build_is_named_and_why_tells_that_it_was_ended(lab):
@@ -189,4 +202,5 @@ def test_an_older_primary_cannot_tell_and_an_older_replica_is_passed_by():
             done = lab.ctl("switchover", "--force", "--defer", "0", on=other, check=False)
             assert done.returncode == 1 and re.search(BUILD, done.stderr)
             switch(lab, old)
+        upgrade(lab, old)  # `why` asks the primary, which now learns what it has skipped.
         wait_for_story(lab, new, f"Ended: +{BUILD}")
