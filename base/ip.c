@@ -25,6 +25,16 @@ bool ip_is_v4(const struct ip *ip)
     return memcmp(ip->bytes, v4_any.bytes, IP_V4_OFFSET) == 0;
 }
 
+size_t ip_plain_size(const struct ip *ip)
+{
+    return sizeof ip->bytes - (ip_is_v4(ip) ? IP_V4_OFFSET : 0);
+}
+
+const uint8_t *ip_plain_bytes(const struct ip *ip)
+{
+    return &ip->bytes[sizeof ip->bytes - ip_plain_size(ip)];
+}
+
 bool ip_equal(const struct ip *a, const struct ip *b)
 {
     return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;

@@ -5,6 +5,7 @@
 #define PGBATON_BASE_IP_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define IP_V4_OFFSET 12
@@ -17,6 +18,10 @@ struct ip {
 struct ip ip_of_v4(const uint8_t bytes[4]);
 
 bool ip_is_v4(const struct ip *ip);
+
+/* The address as it stands in a packet: 4 bytes or 16. */
+size_t ip_plain_size(const struct ip *ip);
+const uint8_t *ip_plain_bytes(const struct ip *ip);
 
 bool ip_equal(const struct ip *a, const struct ip *b);
 

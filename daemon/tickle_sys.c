@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/ip_sys.h"
+#include "daemon/netlink_sys.h"
 
 #define ANSWER_BYTES 32768 /* The kernel fills no larger part of a list. */
 #define EXPECT_S     3     /* A client has this long for its answer. */
@@ -26,17 +27,6 @@
 static int family_of(const struct ip *ip)
 {
     return ip_is_v4(ip) ? AF_INET : AF_INET6;
-}
-
-/* As the kernel wants it: 4 bytes or 16. */
-static size_t plain_size(const struct ip *ip)
-{
-    return sizeof ip->bytes - (ip_is_v4(ip) ? IP_V4_OFFSET : 0);
-}
-
-static const uint8_t *plain_bytes(const struct ip *ip)
-{
-    return &ip->bytes[sizeof ip->bytes - plain_size(ip)];
 }
 
 static bool has_address(const struct tickle_doors *doors, const struct ip *ip)
@@ -187,8 +177,12 @@ static bool is_here(int fd, const struct tickle_session *session)
         struct inet_diag_msg body;
     } answer = {0};
 
-    memcpy(question.body.id.idiag_src, plain_bytes(&session->server), plain_size(&session->server));
-    memcpy(question.body.id.idiag_dst, plain_bytes(&session->client), plain_size(&session->client));
+    memcpy(
+        question.body.id.idiag_src, ip_plain_bytes(&session->server),
+        ip_plain_size(&session->server));
+    memcpy(
+        question.body.id.idiag_dst, ip_plain_bytes(&session->client),
+        ip_plain_size(&session->client));
     return fd != -1 && send(fd, &question, sizeof question, 0) != -1 &&
            recv(fd, &answer, sizeof answer, MSG_DONTWAIT) != -1 &&
            answer.head.nlmsg_type == TCPDIAG_GETSOCK && answer.body.idiag_state != TCP_LISTEN;
@@ -196,49 +190,25 @@ static bool is_here(int fd, const struct tickle_session *session)
 
 /* --- The firewall of this machine. --- */
 
-struct entry {
-    struct nlmsghdr head;
-    struct nfgenmsg body;
-    char attributes[256];
-};
-
-static struct nlattr *add(struct entry *entry, uint16_t type, const void *data, size_t size)
-{
-    struct nlattr *attribute = (void *)((char *)entry + entry->head.nlmsg_len);
-
-    *attribute = (struct nlattr){.nla_len = (uint16_t)(sizeof *attribute + size), .nla_type = type};
-    entry->head.nlmsg_len += NLMSG_ALIGN(attribute->nla_len);
-    ASSERT(entry->head.nlmsg_len <= sizeof *entry);
-    memcpy(&attribute[1], data, size);
-    return attribute;
-}
-
-static struct nlattr *begin_nest(struct entry *entry, uint16_t type)
-{
-    return add(entry, (uint16_t)(type | NLA_F_NESTED), "", 0);
-}
-
-static void end_nest(struct entry *entry, struct nlattr *nest)
-{
-    nest->nla_len = (uint16_t)((char *)entry + entry->head.nlmsg_len - (char *)nest);
-}
-
 static void add_direction(
-    struct entry *entry, uint16_t type, const struct ip *from, uint16_t from_port,
+    struct netlink_request *entry, uint16_t type, const struct ip *from, uint16_t from_port,
     const struct ip *to, uint16_t to_port)
 {
-    struct nlattr *tuple = begin_nest(entry, type);
-    struct nlattr *part = begin_nest(entry, CTA_TUPLE_IP);
+    const uint32_t tuple = netlink_begin_nest(entry, type);
+    uint32_t part = netlink_begin_nest(entry, CTA_TUPLE_IP);
 
-    add(entry, ip_is_v4(from) ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, plain_bytes(from), plain_size(from));
-    add(entry, ip_is_v4(to) ? CTA_IP_V4_DST : CTA_IP_V6_DST, plain_bytes(to), plain_size(to));
-    end_nest(entry, part);
-    part = begin_nest(entry, CTA_TUPLE_PROTO);
-    add(entry, CTA_PROTO_NUM, &(uint8_t){IPPROTO_TCP}, 1);
-    add(entry, CTA_PROTO_SRC_PORT, &(uint16_t){htons(from_port)}, 2);
-    add(entry, CTA_PROTO_DST_PORT, &(uint16_t){htons(to_port)}, 2);
-    end_nest(entry, part);
-    end_nest(entry, tuple);
+    netlink_add(
+        entry, ip_is_v4(from) ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, ip_plain_bytes(from),
+        ip_plain_size(from));
+    netlink_add(
+        entry, ip_is_v4(to) ? CTA_IP_V4_DST : CTA_IP_V6_DST, ip_plain_bytes(to), ip_plain_size(to));
+    netlink_end_nest(entry, part);
+    part = netlink_begin_nest(entry, CTA_TUPLE_PROTO);
+    netlink_add(entry, CTA_PROTO_NUM, &(uint8_t){IPPROTO_TCP}, 1);
+    netlink_add_u16(entry, CTA_PROTO_SRC_PORT, from_port);
+    netlink_add_u16(entry, CTA_PROTO_DST_PORT, to_port);
+    netlink_end_nest(entry, part);
+    netlink_end_nest(entry, tuple);
 }
 
 /*
@@ -251,46 +221,36 @@ static int expect_answer(int fd, const struct tickle_session *session)
 {
     const uint8_t bits = IP_CT_TCP_FLAG_BE_LIBERAL | IP_CT_TCP_FLAG_CLOSE_INIT;
     const struct nf_ct_tcp_flags flags = {.flags = bits, .mask = bits};
-    struct entry entry = {
-        .head.nlmsg_len = offsetof(struct entry, attributes),
-        .head.nlmsg_type = NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_NEW,
-        .head.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL,
-        .body.nfgen_family = (uint8_t)family_of(&session->server),
-    };
-    struct {
-        struct nlmsghdr head;
-        struct nlmsgerr body;
-    } answer = {0};
-    struct nlattr *info;
-    struct nlattr *tcp;
+    struct netlink_request entry = {.size = 0};
+    uint32_t info;
+    uint32_t tcp;
+    int error;
 
+    netlink_begin(
+        &entry, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL,
+        (uint8_t)family_of(&session->server), 0);
     add_direction(
         &entry, CTA_TUPLE_ORIG, &session->client, session->client_port, &session->server,
         session->server_port);
     add_direction(
         &entry, CTA_TUPLE_REPLY, &session->server, session->server_port, &session->client,
         session->client_port);
-    add(&entry, CTA_TIMEOUT, &(uint32_t){htonl(EXPECT_S)}, 4);
-    info = begin_nest(&entry, CTA_PROTOINFO);
-    tcp = begin_nest(&entry, CTA_PROTOINFO_TCP);
-    add(&entry, CTA_PROTOINFO_TCP_STATE, &(uint8_t){TCP_CONNTRACK_CLOSE}, 1);
-    add(&entry, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, &flags, sizeof flags);
-    add(&entry, CTA_PROTOINFO_TCP_FLAGS_REPLY, &flags, sizeof flags);
-    end_nest(&entry, tcp);
-    end_nest(&entry, info);
-    if (send(fd, &entry, entry.head.nlmsg_len, 0) == -1 ||
-        recv(fd, &answer, sizeof answer, MSG_DONTWAIT) == -1) {
-        return errno;
-    }
-    return answer.body.error == -EEXIST ? 0 : -answer.body.error;
+    netlink_add_u32(&entry, CTA_TIMEOUT, EXPECT_S);
+    info = netlink_begin_nest(&entry, CTA_PROTOINFO);
+    tcp = netlink_begin_nest(&entry, CTA_PROTOINFO_TCP);
+    netlink_add(&entry, CTA_PROTOINFO_TCP_STATE, &(uint8_t){TCP_CONNTRACK_CLOSE}, 1);
+    netlink_add(&entry, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, &flags, sizeof flags);
+    netlink_add(&entry, CTA_PROTOINFO_TCP_FLAGS_REPLY, &flags, sizeof flags);
+    netlink_end_nest(&entry, tcp);
+    netlink_end_nest(&entry, info);
+    error = netlink_ask(fd, &entry);
+    return error == EEXIST ? 0 : error;
 }
 
 /* -1 if the kernel follows no connections. A question would make it load the modules for that. */
 static int open_firewall(void)
 {
-    return access("/proc/sys/net/netfilter/nf_conntrack_count", F_OK) != 0
-               ? -1
-               : socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+    return access("/proc/sys/net/netfilter/nf_conntrack_count", F_OK) != 0 ? -1 : netlink_open();
 }
 
 /* --- The segments. --- */
