@@ -20,30 +20,13 @@ import psycopg2
 import psycopg2.extras
 import pytest
 
-import net
 from lab import POSTGRES_PORT, BareLab, Lab, dsn, now
 from release import Release
+from router import VIP6, add_ipv6, put_behind_router, run
 
-VIP, VIP6 = "10.77.0.50", "fd77::50"
+VIP = "10.77.0.50"
 POOLER_PORT = 6432
 EACH = 8  # More than `ufw limit` allows.
-
-
-def run(lab: Lab, host: str, words: str) -> str:
-    return str(net.run("ip", "netns", "exec", lab.net.prefix + host, *words.split()))
-
-
-def put_behind_router(lab: Lab) -> None:
-    """The host "behind" reaches the nodes only through the NAT of "router"."""
-    net.run("ip", "netns", "add", lab.net.prefix + "behind")
-    run(lab, "router", f"ip link add in0 type veth peer name eth0 netns {lab.net.prefix}behind")
-    for host, link, number in (("router", "in0", 1), ("behind", "eth0", 2)):
-        run(lab, host, f"ip addr add 10.79.0.{number}/24 dev {link}")
-        run(lab, host, f"ip link set {link} up")
-    run(lab, "behind", "ip route add default via 10.79.0.1")
-    with lab.net.inside("router"):
-        pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
-    run(lab, "router", "iptables -w -t nat -A POSTROUTING -o eth0 -j MASQUERADE --random")
 
 
 @pytest.fixture(name="cluster", scope="module")
@@ -51,8 +34,7 @@ def cluster_with_clients() -> Iterator[Lab]:
     # A busy machine must not decide how a suspension ends.
     with BareLab(outsiders=("router", "strict"), dcs={"retry_timeout": 300}) as lab:
         put_behind_router(lab)
-        for host, address in lab.net.addresses.items():
-            run(lab, host, f"ip addr add fd77::{address.split('.')[-1]}/64 dev eth0 nodad")
+        add_ipv6(lab)
         for node in lab.nodes.values():
             node.change_settings({
                 "vip": [f"{VIP}/24", f"{VIP6}/64"],
