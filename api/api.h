@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/ip.h"
 #include "conf/conf.h"
 #include "findings/collect/machine.h"
 #include "ha/ha.h"
@@ -37,6 +38,12 @@ struct api_tickle {
     uint32_t earlier;  /* In those of earlier holders, which are still to be ended. */
 };
 
+/* Whether this node lets logins at the floating address wait while the primary changes. */
+struct api_login_hold {
+    const char *state; /* As that of struct api_tickle. */
+    const char *why;   /* Why it fails, or "". */
+};
+
 /* Facts that only the store, the transport, the log and the machine know. */
 struct api_raft {
     uint64_t commit_index;
@@ -53,11 +60,14 @@ struct api_raft {
     uint64_t log_lines_lost;
     const struct machine *machine;
     struct api_tickle tickle;
+    struct api_login_hold login_hold;
     struct event_store *events; /* NULL: there are none. Calls add to them. */
 };
 
 struct api_ops {
     void (*health)(void *owner, struct ha_health *health);
+    /* A load balancer has just been told whether new sessions may come. It may be NULL. */
+    void (*balancer_told)(void *owner, const struct ip *balancer, bool may_come);
     void (*view)(void *owner, struct ha_view *view);
     void (*raft)(void *owner, struct api_raft *raft);
     const struct conf_dynamic *(*dynamic)(void *owner); /* The cluster-wide settings in effect. */
@@ -169,6 +179,9 @@ void api_answer_text(struct api_answer *answer, uint32_t code, const char *text)
 /* The daemon fills in the facts of this moment. */
 void api_health(struct api *api, struct ha_health *health);
 const struct ha_view *api_view(struct api *api);
+
+/* balancer_told() of the daemon. */
+void api_balancer_told(struct api *api, const struct ip *balancer, bool may_come);
 
 /* Adds this moment to what GET /lag shows. Call it every LAG_EVERY_MS. */
 void api_note_lag(struct api *api);

@@ -40,6 +40,13 @@ void api_health(struct api *api, struct ha_health *health)
     api->ops->health(api->owner, health);
 }
 
+void api_balancer_told(struct api *api, const struct ip *balancer, bool may_come)
+{
+    if (api->ops->balancer_told != NULL) {
+        api->ops->balancer_told(api->owner, balancer, may_come);
+    }
+}
+
 const struct ha_view *api_view(struct api *api)
 {
     api->ops->view(api->owner, &api->view);

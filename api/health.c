@@ -66,6 +66,7 @@ void health_query_init(struct health_query *query, const char *path)
     query->lag_bytes = UINT64_MAX;
     query->replication_state = NULL;
     query->mode_write = false;
+    query->new_sessions = false;
     query->too_many_tags = false;
     query->tag_count = 0;
 }
@@ -81,6 +82,8 @@ void health_query_add(struct health_query *query, const char *name, const char *
         query->replication_state = value;
     } else if (text_equal(name, "mode")) {
         query->mode_write = text_equal(value, "write");
+    } else if (text_equal(name, "new_sessions")) {
+        query->new_sessions = query->kind == HEALTH_PRIMARY && text_equal(value, "true");
     } else if (text_starts_with(name, "tag_")) {
         if (query->tag_count == HEALTH_TAGS_MAX) {
             query->too_many_tags = true;
@@ -154,7 +157,7 @@ static bool is_wanted(const struct health_query *query, const struct ha_health *
     case HEALTH_LEADER:
         return health->lease;
     case HEALTH_PRIMARY:
-        return health->primary;
+        return health->primary && !(query->new_sessions && health->ends_soon);
     case HEALTH_REPLICA:
         return is_replica(query, health);
     case HEALTH_READ_ONLY:

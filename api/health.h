@@ -45,6 +45,7 @@ struct health_query {
     uint64_t lag_bytes;            /* UINT64_MAX: any lag, even if the argument is no number. */
     const char *replication_state; /* NULL: any. Borrowed, as all texts here. */
     bool mode_write;
+    bool new_sessions;  /* The caller asks where to send new sessions, and ends no open ones. */
     bool too_many_tags; /* There are more tags than HEALTH_TAGS_MAX; the answer is 503. */
     uint32_t tag_count;
     struct health_argument tags[HEALTH_TAGS_MAX]; /* Names without "tag_". */

@@ -366,6 +366,9 @@ static void answer_health(
     while (http_argument(&request->query, &name, &value)) {
         health_query_add(&query, name, value);
     }
+    if (query.new_sessions) {
+        api_balancer_told(server->api, conn_from(conn), api_check(&query, &health) == 200);
+    }
     if (route->kind == ROUTE_LIVENESS) { /* The loop works, because it answers. */
         answer(server, conn, 200, NULL, NULL, "");
     } else if (route->kind == ROUTE_READINESS) {

@@ -1157,6 +1157,15 @@ static json_t *make_tickle(const struct api_tickle *tickle)
     return item;
 }
 
+static json_t *make_login_hold(const struct api_login_hold *hold)
+{
+    json_t *item = new_object();
+
+    put_text(item, "state", hold->state);
+    put_text(item, "why", hold->why);
+    return item;
+}
+
 /* What pgbatonctl check wants to know of a machine. */
 static json_t *make_machine(const struct machine *machine)
 {
@@ -1201,6 +1210,9 @@ char *show_state_text(const struct show *show)
     }
     if (show->raft->tickle.state != NULL) {
         put(root, "vip_tickle", make_tickle(&show->raft->tickle));
+    }
+    if (show->raft->login_hold.state != NULL) {
+        put(root, "vip_hold_logins", make_login_hold(&show->raft->login_hold));
     }
     put(root, "request", make_request(show));
     put_number(root, "config_version", cluster->config_version);

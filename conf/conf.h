@@ -317,6 +317,7 @@ struct conf {
     const char *vip_interface;
     bool vip_switchover;
     bool vip_tickle;
+    bool vip_hold_logins;
     struct conf_tls tls;
     const char *on_event;
     int64_t on_event_delay_ms;

@@ -489,6 +489,7 @@ static bool may_be_foreign(const struct node *root, const char *path)
         {"shared_authority",                 NULL                  },
         {"tls",                              "tls.authority_secret"},
         {"tuned_for",                        NULL                  },
+        {"vip_hold_logins",                  NULL                  },
         {"vip_switchover",                   NULL                  },
         {"vip_tickle",                       NULL                  },
     };

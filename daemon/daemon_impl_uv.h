@@ -96,6 +96,7 @@ struct daemon {
     struct surroundings *surroundings; /* NULL while this node waits to join. */
     struct renewal *renewal;           /* NULL: the settings have had no authority. */
     struct tickle *tickle;             /* NULL: this node has no `vip`. */
+    struct logins *logins;             /* NULL on a witness. */
     uint64_t carrier_due_ms;           /* carrier_uv.c asks for no switchover before this. */
     uint64_t carrier_epoch;            /* The epoch that it has asked to end; 0: none. */
 

@@ -25,6 +25,7 @@
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
 #include "daemon/limit_sys.h"
+#include "daemon/logins_uv.h"
 #include "daemon/memory_sys.h"
 #include "daemon/renewal_uv.h"
 #include "daemon/replace_sys.h"
@@ -111,6 +112,7 @@ static void on_before_wait(uv_prepare_t *handle)
     int rc;
 
     clients_lead(daemon);
+    logins_keep(daemon);
     postgres_keep_address(daemon);
     tickle_keep(daemon);
     reload_answer(daemon);
@@ -390,6 +392,7 @@ void daemon_stop(struct daemon *daemon, int exit_status)
     renewal_close(daemon);
     surroundings_close(daemon);
     tickle_close(daemon);
+    logins_close(daemon);
     clients_close(daemon);
     http_close(daemon);
     if (daemon->local != NULL) {
@@ -485,6 +488,7 @@ static enum status start(struct daemon *daemon, struct err *err)
     events_open(daemon);
     surroundings_open(daemon);
     tickle_open(daemon);
+    logins_open(daemon);
     if (daemon->conf.conf.pgbouncer.hosts != NULL) {
         daemon->pgbouncer = pgbouncer_open(&daemon->loop, &daemon->conf.conf.pgbouncer);
     }

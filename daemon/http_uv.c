@@ -15,6 +15,7 @@
 #include "conf/hba.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
+#include "daemon/logins_uv.h"
 #include "daemon/tickle_uv.h"
 #include "ha/request.h"
 
@@ -75,6 +76,7 @@ static void on_raft(void *owner, struct api_raft *raft)
         .events = events_store(daemon),
     };
     tickle_show(daemon, &raft->tickle);
+    logins_show(daemon, &raft->login_hold);
     list_peers(daemon->mesh, raft);
 }
 
@@ -346,6 +348,7 @@ static bool on_send(void *owner, uint64_t node, const char *text)
 
 static const struct api_ops api_ops = {
     .health = on_health,
+    .balancer_told = logins_balancer_told,
     .view = on_view,
     .raft = on_raft,
     .dynamic = on_dynamic,

@@ -125,6 +125,8 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     settings->has_pooler = conf->pgbouncer.hosts != NULL && conf->pgbouncer.hosts->count > 0;
     settings->hold_after_crash_ms = (uint64_t)conf->pgbouncer.hold_after_crash_ms;
     settings->hold_patience_ms = (uint64_t)conf->pgbouncer.pause_timeout_ms;
+    settings->awaits_logins = true;
+    settings->holds_logins = conf->vip != NULL && conf->vip_hold_logins;
     settings->kill_budget_ms =
         conf->guard.kill_budget_ms == CONF_UNSET ? 0 : (uint64_t)conf->guard.kill_budget_ms;
     settings->initial_config = daemon->initial_config;

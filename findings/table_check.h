@@ -194,6 +194,13 @@ ROW(SUSPENSION_NEEDS_RESTART, CHECK_CLUSTER, NOTE, 0,
 ROW(TICKLE_MISSING, CHECK_CLUSTER, NOTE, 0,
     "{why}, so if the primary loses its power or its link, sessions that wait for an answer may "
     "hang until the client's keepalive ends them, by default after two hours", "")
+ROW(LOGINS_NOT_HELD, CHECK_CLUSTER, NOTE, 0,
+    "{why}. So when this node hands over or restarts, logins at the floating address are refused "
+    "or wait longer", "")
+ROW(LOGIN_HOLD_OFF, CHECK_CLUSTER, NOTE, 0,
+    "logins at the floating address are refused while the primary changes, because "
+    "vip_hold_logins is off on {members}",
+    "run `pgbatonctl settings set vip_hold_logins=true` there, and they wait for the next primary")
 
 TOPIC(CHECK_HERE, "Only in `check`: the machine on which it runs")
 ROW(SETTING_INVALID, CHECK_HERE, WRONG, 0, "{what_is_wrong_in_the_settings}", "")

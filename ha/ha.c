@@ -379,6 +379,12 @@ static void take(struct ha *ha, const struct ha_event *event)
     case HA_EVENT_HELD:
         hold_done(ha);
         return;
+    case HA_EVENT_POOLER_QUIET:
+        logins_quiet(ha, HA_PORT_POOLER);
+        return;
+    case HA_EVENT_SERVER_QUIET:
+        logins_quiet(ha, HA_PORT_SERVER);
+        return;
     case HA_EVENT_RAFT:
         take_raft(ha, event->raft);
         return;
@@ -469,6 +475,7 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     stall_tick(ha);
     cause_tick(ha);
     status_tick(ha); /* Before the leader looks: its own status is one of those it counts. */
+    logins_tick(ha);
     if (outage_take_call(ha)) {
         status_tell(ha, 0);
     }

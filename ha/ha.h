@@ -77,6 +77,16 @@ struct ha_schedule {
     uint64_t start_id; /* Of the server that is to be restarted. */
 };
 
+/* The ports at which clients log in. */
+enum ha_port {
+    HA_PORT_POOLER,
+    HA_PORT_SERVER,
+    HA_PORTS,
+};
+
+/* From the loss of the primary, new logins wait this long for the next one. */
+#define HA_LOGINS_WAIT_MS 10000
+
 struct ha_settings {
     uint64_t self;
     uint64_t start_id;            /* A random number that is not 0. */
@@ -102,6 +112,8 @@ struct ha_settings {
     bool has_pooler;                  /* There is a PgBouncer beside this node. */
     uint64_t hold_after_crash_ms;     /* Its clients wait this long for the next primary. */
     uint64_t hold_patience_ms; /* A planned stop waits this long until clients are held back. */
+    bool awaits_logins;        /* The caller follows ha_waiting_logins(), and answers it. */
+    bool holds_logins;         /* They wait at the floating address, which needs this daemon. */
     uint64_t kill_budget_ms;   /* The fence begins this long before the lease ends; 0: by ttl. */
     struct ha_dynamic initial_dynamic; /* From initial_config, with defaults. */
     char tags[HA_TAGS_SIZE];
@@ -169,9 +181,11 @@ struct ha_raft {
 enum ha_event_kind {
     HA_EVENT_TICK,
     HA_EVENT_MESSAGE,
-    HA_EVENT_FACTS, /* PostgreSQL facts changed. */
-    HA_EVENT_DONE,  /* The action ended. */
-    HA_EVENT_HELD,  /* PgBouncer has done what ha_pooler() says, or does not answer. */
+    HA_EVENT_FACTS,        /* PostgreSQL facts changed. */
+    HA_EVENT_DONE,         /* The action ended. */
+    HA_EVENT_HELD,         /* PgBouncer has done what ha_pooler() says, or does not answer. */
+    HA_EVENT_POOLER_QUIET, /* Logins at this port wait, as ha_waiting_logins() says ... */
+    HA_EVENT_SERVER_QUIET, /* ... and at this one, and none is under way any more. */
     HA_EVENT_RAFT,
     HA_EVENT_PEER_DOWN, /* The last connection to another node was closed. */
     HA_EVENT_ASK,       /* Somebody outside wants the cluster to decide a command. */

@@ -118,6 +118,16 @@ struct ha_hold {
     uint64_t lost_ms;  /* Since when clients wait because it is lost; 0: they do not. */
 };
 
+/* New logins that wait while this node hands over or restarts; see logins.c. */
+struct ha_logins {
+    uint64_t epoch;              /* In which they began to wait. */
+    uint64_t since_ms[HA_PORTS]; /* 0: they do not wait at this port. */
+    bool is_quiet[HA_PORTS];     /* The daemon has said that they do. */
+    uint64_t lost_ms;            /* When this primary ceased to serve; 0: it has not. */
+    bool has_served;             /* It served in the last step. */
+    bool have_left;              /* The last ones that waited belong to another node. */
+};
+
 /* A standby that ends again and again; see damage.c. */
 struct ha_damage {
     uint32_t deaths;            /* How often it has ended since it was last steady. */
@@ -406,6 +416,7 @@ struct ha {
 
     struct ha_cascade cascade;
     struct ha_hold hold;
+    struct ha_logins logins;
     uint64_t foreign_ms;   /* Since when a standby runs that somebody else started; 0: none. */
     uint64_t unguarded_ms; /* Since when a writable server runs without a deadline; 0: none. */
     struct ha_pause pause;

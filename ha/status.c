@@ -237,7 +237,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .stopping =
             (ha->action.kind == PG_ACTION_PREPARE_STOP &&
              (ha->actions.failed_kind != PG_ACTION_PREPARE_STOP || ha->facts.may_stop)) ||
-            hold_is_asked(ha) ||
+            hold_is_asked(ha) || logins_precede_stop(ha) ||
             (ha->grant.stopping_epoch != 0 && ha->grant.stopping_epoch == ha->cluster.epoch),
         .successor = ha->grant.successor_epoch == ha->cluster.epoch ? ha->grant.successor : 0,
         .patient_request = find_patient_request(ha),

@@ -285,6 +285,7 @@ struct pg_facts {
     bool ended_from_outside; /* With `crashed`: somebody has shut it down or killed it. */
     int end_signal; /* With `crashed`: the signal that ended the postmaster; 0: none, or not known.
                      */
+    bool is_crashing;     /* It runs, and has said that one of its processes has crashed. */
     bool stopped_by_hand; /* Somebody else has asked this primary to stop, in whatever mode. */
     uint64_t stopped_since_ms;
     /* A standby that ended again and again was started to find out why. Its log is for the daemon

@@ -22,6 +22,50 @@ static bool check_tickle(struct check *check, const struct check_member *member)
     return true;
 }
 
+/* False if the member lets logins wait, or if nothing is known. `off` gets its name if it could. */
+static bool check_login_hold(
+    struct check *check, const struct check_member *member, struct text *off)
+{
+    const struct node *hold = tree_child(member->state, "vip_hold_logins");
+    const char *state = member_field(hold, "state");
+
+    if (member->state == NULL || member_is_witness(member->entry)) {
+        return false;
+    }
+    if (text_equal(state, "off")) {
+        text_addf(off, "%s%s", off->length == 0 ? "" : ", ", member->name);
+        return true;
+    }
+    if (hold != NULL && !text_equal(state, "failing")) {
+        return false;
+    }
+    check_find(
+        check, "logins", member->name, FINDING_LOGINS_NOT_HELD,
+        hold == NULL ? "its version lets no logins wait" : member_field(hold, "why"));
+    return true;
+}
+
+static void check_login_holds(
+    struct check *check, const struct check_member members[], uint32_t count)
+{
+    char names[2048];
+    struct text off;
+    bool has_gap = false;
+
+    text_init(&off, names, sizeof names);
+    for (uint32_t i = 0; i < count; i++) {
+        has_gap = check_login_hold(check, &members[i], &off) || has_gap;
+    }
+    if (off.length > 0) {
+        check_find(check, "logins", "", FINDING_LOGIN_HOLD_OFF, names);
+    }
+    if (!has_gap) {
+        check_ok(
+            check, "logins", "",
+            "while the primary changes, logins at the floating address wait for the next one");
+    }
+}
+
 void check_address(
     struct check *check, const struct node *cluster, const struct check_member members[],
     uint32_t count)
@@ -39,4 +83,5 @@ void check_address(
             check, "vip", "",
             "the node that takes the address over ends the dead sessions of the old primary");
     }
+    check_login_holds(check, members, count);
 }

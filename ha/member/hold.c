@@ -44,6 +44,9 @@ bool hold_ask(struct ha *ha)
 void hold_withdraw(struct ha *ha)
 {
     ha->hold.asked_ms = 0;
+    if (logins_precede_stop(ha)) {
+        logins_let_go(ha);
+    }
 }
 
 void hold_done(struct ha *ha)
@@ -52,11 +55,10 @@ void hold_done(struct ha *ha)
 }
 
 /*
- * What the primary says; NULL: this node does not know who it is. A daemon that was just started
- * may still read in its log who was the primary before. That one speaks of a newer epoch, or does
- * not say that it can write.
+ * A daemon that was just started may still read in its log who was the primary before. That one
+ * speaks of a newer epoch, or does not say that it can write.
  */
-static const struct ha_status *find_primary(const struct ha *ha)
+const struct ha_status *hold_find_primary(const struct ha *ha)
 {
     const uint64_t epoch = ha->cluster.epoch;
     const struct ha_status *status = ha_known_status(ha, cluster_grantee(&ha->cluster));
@@ -90,7 +92,7 @@ static void watch_for_loss(struct ha *ha, const struct ha_status *primary)
 void hold_tick(struct ha *ha)
 {
     struct ha_hold *hold = &ha->hold;
-    const struct ha_status *primary = find_primary(ha);
+    const struct ha_status *primary = hold_find_primary(ha);
     /* If the primary is lost, its grant is revoked by then. Otherwise this node is cut off. */
     const bool is_silent = ha->cluster.phase == CLUSTER_SERVING &&
                            ha_silent_ms(ha, cluster_grantee(&ha->cluster)) >= 2 * ha_ttl(ha);
@@ -120,7 +122,7 @@ void ha_pooler(const struct ha *ha, struct ha_pooler *pooler)
         .is_after_crash = hold->lost_ms != 0,
         .is_awaited = hold->since_ms != 0 && !hold->is_done,
     };
-    if (find_primary(ha) != NULL) {
+    if (hold_find_primary(ha) != NULL) {
         pooler->primary = cluster_find(&ha->cluster, cluster_grantee(&ha->cluster));
     }
 }

@@ -68,7 +68,8 @@ static bool has_handed_over(const struct ha *ha)
 static bool takes_too_long(const struct ha *ha)
 {
     const bool is_prepared = ha->action.kind == PG_ACTION_PREPARE_STOP ||
-                             ha->action.kind == PG_ACTION_CALL_OFF || hold_is_asked(ha);
+                             ha->action.kind == PG_ACTION_CALL_OFF || hold_is_asked(ha) ||
+                             logins_precede_stop(ha);
 
     return time_since(ha->now_ms, u64_max(ha->leaving_ms, ha->leave.held_ms)) >
            PATIENCE_MS + (is_prepared ? HA_PREPARE_STOP_MS : 0);
@@ -114,6 +115,12 @@ static bool leads_others(const struct ha *ha)
            time_since(ha->now_ms, u64_max(ha->leaving_ms, ha->facts.stopped_since_ms)) < LEADER_MS;
 }
 
+/* Clients wait on this node for the next primary, and only this daemon lets them go on. */
+static bool keeps_clients_waiting(const struct ha *ha)
+{
+    return ha->hold.since_ms != 0 || logins_need_daemon(ha);
+}
+
 /* True if the daemon has done all that it has to do for its PostgreSQL. */
 static bool wind_down(struct ha *ha)
 {
@@ -133,7 +140,7 @@ static bool wind_down(struct ha *ha)
         return ha->raft.member_count <= 1 ||
                time_since(ha->now_ms, ha->facts.stopped_since_ms) >= HANDOVER_MS ||
                ((handed_over || ha->cluster.phase == CLUSTER_NONE) && !leads_others(ha) &&
-                ha->hold.since_ms == 0); /* Clients of this node wait for the next primary. */
+                !keeps_clients_waiting(ha));
     }
     if ((handed_over || too_long) && ha->action.kind != PG_ACTION_STOP &&
         ha->update->action == NULL) {

@@ -203,6 +203,21 @@ bool hold_is_asked(const struct ha *ha);
 void hold_withdraw(struct ha *ha); /* The primary does not stop after all. */
 void hold_done(struct ha *ha); /* PgBouncer of this node holds its clients back, or is silent. */
 void hold_tick(struct ha *ha);
+/* What the primary says; NULL: this node does not know who it is. */
+const struct ha_status *hold_find_primary(const struct ha *ha);
+
+/* --- logins.c --- */
+
+/* Before a planned stop, first for PgBouncer's port. Call it in each step until it returns true:
+ * new logins wait there, or they are not to wait, or the time for this is over. */
+MUST_CHECK bool logins_hold(struct ha *ha, enum ha_port port);
+bool logins_precede_stop(const struct ha *ha); /* They wait, and this primary still serves. */
+bool logins_delay_stop(const struct ha *ha);   /* ... and its stop waits for nothing else. */
+void logins_let_go(struct ha *ha);
+void logins_quiet(struct ha *ha, enum ha_port port);
+bool logins_need_daemon(const struct ha *ha); /* It has to send them on to the next primary. */
+bool logins_keep_balancers_off(const struct ha *ha);
+void logins_tick(struct ha *ha);
 
 /* local.c: requests that concern only this node. */
 void local_ask(struct ha *ha, const struct ha_local *local);

@@ -20,7 +20,8 @@
 static bool is_prepared(const struct ha *ha)
 {
     return ha->done.prepared_epoch == ha->cluster.epoch &&
-           (hold_is_asked(ha) || time_since(ha->now_ms, ha->done.prepared_ms) < PREPARED_FOR_MS);
+           (hold_is_asked(ha) || logins_precede_stop(ha) ||
+            time_since(ha->now_ms, ha->done.prepared_ms) < PREPARED_FOR_MS);
 }
 
 /* Somebody could take over in a moment. Else all clients would wait for it, or for nothing. */
@@ -32,11 +33,20 @@ static bool has_successor(const struct ha *ha)
     return choose_primary(&input) != 0;
 }
 
+/* Under load a candidate lags for a moment now and then. The stop was due when the logins began to
+ * wait, so only the loss of its successor calls it off. */
+static bool is_stop_due(const struct ha *ha)
+{
+    return logins_delay_stop(ha) && ha->grant.successor_epoch == ha->cluster.epoch &&
+           ha->grant.successor != 0 && ha_stays(ha, ha->grant.successor);
+}
+
 static bool request_may_begin(const struct ha *ha)
 {
     const bool has_begun = ha->action.kind == PG_ACTION_PREPARE_STOP || is_prepared(ha);
 
-    return request_is_due(ha) && (has_begun || !request_is_late(ha)) && has_successor(ha);
+    return request_is_due(ha) && (has_begun || !request_is_late(ha)) &&
+           (is_stop_due(ha) || has_successor(ha));
 }
 
 /* The node to which the leader would hand over. After the stop all that stream have the same WAL.
@@ -177,7 +187,7 @@ void planned_prepare(struct ha *ha, const char *why)
     const bool under_way = ha->action.kind == PG_ACTION_PREPARE_STOP;
 
     if (is_prepared(ha) || (under_way && is_overdue(ha))) {
-        if (hold_ask(ha)) {
+        if (logins_hold(ha, HA_PORT_POOLER) && hold_ask(ha) && logins_hold(ha, HA_PORT_SERVER)) {
             grantee_stop(ha, why);
         }
     } else if (!under_way || has_other_time(ha)) {

@@ -69,6 +69,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
             lease && ha->cluster.last.standby && facts->run == PG_RUN_UP && facts->in_recovery,
         .running = facts->run == PG_RUN_UP && !facts->mute && !facts->freeze.is_frozen &&
                    ha->action.kind != PG_ACTION_STOP,
+        .ends_soon = logins_keep_balancers_off(ha),
         .replica = fit && facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
                    !facts->keeps_clients_out && !unfit_refuses(ha, now_ms) &&
                    ha->action.kind != PG_ACTION_PROMOTE && !snapshot_forbids_reads(ha),

@@ -9,6 +9,7 @@
 
 #include "findings/operation.h"
 #include "findings/verdict.h"
+#include "ha/ha.h"
 #include "ha/report/forecast.h"
 #include "ha/rules/replay.h"
 #include "ha/state/cluster.h"
@@ -24,6 +25,7 @@ struct ha_health {
     bool primary;        /* `lease`, and PostgreSQL is up, writable under this epoch, and serves. */
     bool standby_leader; /* `lease`, and PostgreSQL follows a primary outside of this cluster. */
     bool running;        /* PostgreSQL accepts connections. */
+    bool ends_soon;      /* Sessions of this primary go on, but new ones are to wait. */
     bool replica;        /* In recovery. */
     bool streaming;
     bool sync_standby;   /* Commits wait for this node. */
@@ -125,6 +127,17 @@ struct ha_pooler {
     const struct cluster_member *primary; /* This is where they belong. NULL: nobody serves now. */
 };
 void ha_pooler(const struct ha *ha, struct ha_pooler *pooler);
+
+/* Whether new logins at this node are to wait for the next primary. */
+struct ha_waiting_logins {
+    struct ha_waiting_port {
+        uint64_t since_ms; /* 0: they do not wait. */
+        uint64_t most_ms;  /* They never wait longer, even if this daemon hangs. */
+        bool is_awaited;   /* The stop waits for the QUIET event of this port. */
+    } ports[HA_PORTS];
+    bool have_left; /* Those that have waited belong to another node, which has the address. */
+};
+void ha_waiting_logins(const struct ha *ha, struct ha_waiting_logins *waiting);
 
 /* "streaming", "in archive recovery" or "", for a PostgreSQL in recovery. */
 const char *ha_replication_state(bool streaming, bool restores_wal);

@@ -193,7 +193,7 @@
     X(AT_ONCE, BOOL, "obstacle.lasts", clients.ranks_last)                                \
     X(LATER, BOOL, "vip.known", clients.knows_vip)                                        \
     X(LATER, TEXT, "vip", clients.vip)                                                    \
-    X(LATER, TEXT, "vip.here", clients.vip_here)                                          \
+    X(AT_ONCE, TEXT, "vip.here", clients.vip_here)                                        \
     X(LATER, UINT, "access", clients.access_sum)                                          \
     X(LATER, UINT, "access.count", clients.access_count)                                  \
     X(LATER, UINT, "access.source", clients.access_source)                                \

@@ -277,6 +277,11 @@ void local_start(struct local *local, const struct pg_action *action)
 
 /* --- Requests that are no actions. --- */
 
+pid_t local_server_pid(const struct local *local)
+{
+    return (pid_t)local->status.server_pid;
+}
+
 void local_renew(struct local *local, uint64_t epoch, uint64_t fence_at_ms, uint64_t deadline_ms)
 {
     struct pg_action *action = &local->action;

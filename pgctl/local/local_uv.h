@@ -106,6 +106,9 @@ void local_set_address(struct local *local, uint64_t epoch);
 /* True if the interface of one of these addresses is down, or has no carrier. */
 bool local_lacks_link(const struct local *local);
 
+/* The process of the postmaster; 0: none runs. */
+pid_t local_server_pid(const struct local *local);
+
 /* The ssl_cert_file of the running server, wherever it was set; "": none, or not known. */
 const char *local_server_certificate(const struct local *local);
 

@@ -177,7 +177,7 @@ static void on_connected(void *owner)
     struct local *local = owner;
 
     local->watch_up = true;
-    local->facts.mute = false;
+    local->facts.mute = local->facts.is_crashing = false;
     local->up.is_locked = false;
     local->watch_refused = local->watcher->switches = false;
     connect_note_success(local);
@@ -207,6 +207,10 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     refusal_note(local, failure);
     local->watcher->query_running = false;
     local->facts.sql_ok = false;
+    /* The postmaster refuses logins from now on, and may need seconds to end. */
+    if (sql_saw_crash(local->watch) && local->facts.run == PG_RUN_UP) {
+        local->facts.is_crashing = true;
+    }
     /* The disk of a primary may hang, and this is the loop that renews its lease. */
     local->facts.in_production = local->facts.writable || files_is_in_production(&local->files);
     /* Log-ins that wait for a lock may have all connections. Other answers have passed the lock. */
@@ -681,7 +685,7 @@ static void forget_server(struct local *local)
     mute_forget_replay(local);
     local->up = (struct local_up){.was_up = false};
     local->watcher->trouble[0] = '\0';
-    facts->mute = false;
+    facts->mute = facts->is_crashing = false;
     facts->in_recovery = facts->writable = facts->receiver_running = false;
     facts->in_production = false;
     facts->pending_restart = facts->replay_paused = facts->replay_blocked = false;

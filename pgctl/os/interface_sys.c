@@ -37,3 +37,8 @@ enum interface_state interface_find(const char *name, struct guard_address_item 
     freeifaddrs(interfaces);
     return found;
 }
+
+uint32_t interface_index(const char *name, struct guard_address_item *item)
+{
+    return interface_find(name, item) == INTERFACE_NONE ? 0 : if_nametoindex(item->interface);
+}

@@ -16,4 +16,7 @@ enum interface_state {
  * address, if possible one that is up. */
 enum interface_state interface_find(const char *name, struct guard_address_item *item);
 
+/* The same, but it returns the kernel's number of that interface; 0 if there is none. */
+uint32_t interface_index(const char *name, struct guard_address_item *item);
+
 #endif

@@ -24,6 +24,7 @@ struct sql_pq {
     enum sql_failure failure;
     char failure_text[256];
     char last_words[256]; /* Of a server that ended an idle session; "" usually. */
+    bool saw_crash;       /* The server has said that another process has crashed. */
     bool streams;         /* It answers with a stream of WAL. */
     PGresult *rows;       /* What result.cells point into. */
     const char **cells;
@@ -167,6 +168,7 @@ static void on_notice(void *owner, const PGresult *notice)
     if (severity == NULL || message == NULL) {
         return;
     }
+    pq->saw_crash = pq->saw_crash || (sqlstate != NULL && text_equal(sqlstate, "57P02"));
     /* What ends a session that is idle is no answer to anything, so it comes this way. */
     if (text_equal(severity, "FATAL")) {
         text_copy_short(pq->last_words, sizeof pq->last_words, message);
@@ -498,6 +500,11 @@ void sql_pq_release(struct sql_pq *pq)
     drop_result(pq);
     pq->state = SQL_PQ_IDLE;
     pq->wait = SQL_PQ_WAIT_READ;
+}
+
+bool sql_pq_saw_crash(const struct sql_pq *pq)
+{
+    return pq->saw_crash;
 }
 
 enum sql_failure sql_pq_failure(const struct sql_pq *pq, struct err *err)

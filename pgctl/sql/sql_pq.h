@@ -124,6 +124,9 @@ void sql_pq_release(struct sql_pq *pq);
  * FAILED. */
 enum sql_failure sql_pq_failure(const struct sql_pq *pq, struct err *err);
 
+/* True if the server has ended this session because another one of its processes has crashed. */
+bool sql_pq_saw_crash(const struct sql_pq *pq);
+
 /*
  * Adds the password as an SQL literal, in the form in which the server stores it. So the password
  * itself does not appear in a log or in the statistics of statements. `is_md5` is for old clients

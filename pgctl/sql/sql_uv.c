@@ -56,6 +56,7 @@ struct sql {
     uv_timer_t timer; /* Start, connect deadline, query deadline: never two at once. */
     enum state state;
     bool closing;
+    bool saw_crash;   /* When it last failed. */
     uint32_t holders; /* Timer, watches: the last one to go frees the struct. */
 
     struct setting settings[SQL_SETTINGS_MAX];
@@ -197,6 +198,7 @@ static void fail(
         result = *running;
         ASSERT(result.failure != SQL_FAILURE_NONE);
     }
+    sql->saw_crash = sql->pq != NULL && sql_pq_saw_crash(sql->pq);
     /* The watch has ended, so libpq may close the socket. */
     sql_pq_destroy(sql->pq);
     sql->pq = NULL;
@@ -682,6 +684,11 @@ bool sql_is_by_socket(const struct sql *sql)
     const char *host = find_setting(sql, "host");
 
     return host != NULL && host[0] == '/';
+}
+
+bool sql_saw_crash(const struct sql *sql)
+{
+    return sql->saw_crash;
 }
 
 pid_t sql_backend_pid(const struct sql *sql)

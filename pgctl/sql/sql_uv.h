@@ -84,6 +84,10 @@ MUST_CHECK enum status sql_query(
 /* Connects again with the same settings. Call it only after events->failed, or from inside it. */
 void sql_reconnect(struct sql *sql);
 
+/* In events->failed: true if the server has ended the session because another one of its processes
+ * has crashed. */
+bool sql_saw_crash(const struct sql *sql);
+
 /* True if the connection goes through a Unix socket. */
 bool sql_is_by_socket(const struct sql *sql);
 

@@ -839,6 +839,23 @@ static void drive_pooler(struct lab *lab, struct lab_node *node)
     }
 }
 
+static void drive_logins(struct lab *lab, struct lab_node *node)
+{
+    static const enum ha_event_kind quiet[HA_PORTS] = {
+        [HA_PORT_POOLER] = HA_EVENT_POOLER_QUIET,
+        [HA_PORT_SERVER] = HA_EVENT_SERVER_QUIET,
+    };
+    struct ha_waiting_logins waiting;
+
+    for (uint32_t port = 0; port < HA_PORTS; port++) {
+        ha_waiting_logins(node->ha, &waiting);
+        if (waiting.ports[port].is_awaited &&
+            lab->now_ms - waiting.ports[port].since_ms >= node->login_ms) {
+            feed(lab, node, (struct ha_event){.kind = quiet[port]});
+        }
+    }
+}
+
 static void node_step(struct lab *lab, struct lab_node *node)
 {
     const struct ha_raft raft = raft_of(lab, node->id);
@@ -855,6 +872,7 @@ static void node_step(struct lab *lab, struct lab_node *node)
         .timeline = pg_facts_timeline(&node->pg.facts), .cluster = node->pg.named_by};
     feed(lab, node, (struct ha_event){.kind = HA_EVENT_FACTS, .facts = &node->pg.facts});
     drive_pooler(lab, node);
+    drive_logins(lab, node);
 }
 
 /* The laws. */

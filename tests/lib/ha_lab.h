@@ -122,6 +122,7 @@ struct lab_node {
     struct ha_update update;
     struct lab_pg pg;
     struct lab_pooler pooler;
+    uint64_t login_ms;  /* With awaits_logins: a port is quiet after this time. */
     uint32_t log_count; /* Entries it has ... */
     uint32_t applied_count;
     bool applies_slowly; /* ... and applies one of in each step. */

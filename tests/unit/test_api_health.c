@@ -285,10 +285,35 @@ static void test_ready_is_the_lease_holder_or_a_standby_that_keeps_up(void **sta
     assert_int_equal(readiness(&alone, NULL, NULL), 503);
 }
 
+static uint32_t check_new_sessions(const char *path, const struct ha_health *health)
+{
+    struct health_query query;
+
+    health_query_init(&query, path);
+    health_query_add(&query, "new_sessions", "true");
+    return health_check(&query, health, NULL);
+}
+
+static void test_only_a_caller_that_asks_hears_of_a_stop_beforehand(void **state)
+{
+    struct ha_health stopping = primary;
+    struct health_query plain;
+
+    (void)state;
+    stopping.ends_soon = true;
+    health_query_init(&plain, "/primary");
+    assert_int_equal(health_check(&plain, &stopping, NULL), 200);
+    assert_int_equal(check_new_sessions("/primary", &stopping), 503);
+    assert_int_equal(check_new_sessions("/leader", &stopping), 200);
+    assert_int_equal(check_new_sessions("/primary", &primary), 200);
+    assert_int_equal(check_new_sessions("/primary", &standby), 503);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_path_in_every_state),
+        cmocka_unit_test(test_only_a_caller_that_asks_hears_of_a_stop_beforehand),
         cmocka_unit_test(test_a_limit_to_the_lag_is_measured_at_what_was_replayed),
         cmocka_unit_test(test_the_state_of_replication_can_be_asked_for),
         cmocka_unit_test(test_tags_filter_what_is_not_about_the_leader),

@@ -774,6 +774,7 @@ static void test_a_missing_tickle_is_a_note(void **state)
             fixture, "{\"members\": [{\"role\": \"leader\", \"vip\": \"10.0.0.9\"}]}", NULL, NULL),
         &n1, 1);
     (void)expect_code(fixture, "tickle_missing", "note");
+    (void)expect_code(fixture, "logins_not_held", "note"); /* As with an older version. */
 }
 
 static void test_programs_that_wait_for_a_restart_are_told(void **state)

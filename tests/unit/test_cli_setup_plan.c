@@ -75,6 +75,7 @@ static void test_another_node_differs_only_where_it_must(void **state)
     assert_text(root, "postgresql.listen", "*:5432");
     assert_text(root, "pgbouncer.databases_file", "/var/lib/pgsql/databases.ini");
     assert_text(root, "vip_switchover", "true");
+    assert_text(root, "vip_hold_logins", "true");
     assert_text(root, "pgbouncer.kill_on_failover", "true");
     partners = tree_get(root, "raft.partner_addrs");
     assert_int_equal(partners->count, 2);

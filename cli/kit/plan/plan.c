@@ -313,6 +313,7 @@ struct node *plan_first(struct tree *tree, const struct plan *plan)
         tree_append(list, tree_string(tree, plan->vip));
         tree_put_path(tree, root, "vip", list);
         put_truth(tree, root, "vip_switchover", "true");
+        put_truth(tree, root, "vip_hold_logins", "true");
     }
     if (plan->tls != NULL) {
         tree_put(tree, root, "tls", tree_copy(tree, plan->tls));
@@ -485,6 +486,7 @@ enum status plan_other(
         (void)tree_remove(root, "bootstrap");
         (void)tree_remove(root, "vip");
         (void)tree_remove(root, "vip_switchover");
+        (void)tree_remove(root, "vip_hold_logins");
         (void)tree_remove(root, "pgbouncer");
         (void)tree_remove(root, "watchdog");
     } else if (tree_get(root, "postgresql") == NULL) {

@@ -24,7 +24,7 @@
   vars:
     pgbaton_differing: >-
       {{ lookup('template', 'lacking.j2', template_vars={'these': pgbaton_own_had, 'those': pgbaton_wanted}).split()
-         | reject('match', 'bootstrap[.]|raft[.]partner_addrs$|vip_switchover$') | list }}
+         | reject('match', 'bootstrap[.]|raft[.]partner_addrs$|vip_switchover$|vip_hold_logins$') | list }}
     # The role's own `setup` knew only a part of the variables.
     pgbaton_lost: >-
       {{ pgbaton_differing | intersect(pgbaton_passwords.values() | list) if pgbaton_had_head.startswith(pgbaton_taken_over) else

@@ -80,9 +80,10 @@ pgbaton_shared: >-
 
 pgbaton_template: "{{ lookup('template', 'pgbaton.yaml.j2') | from_yaml }}"
 pgbaton_plain: "{{ lookup('template', 'source_settings.j2', convert_data=false) | from_json if pgbaton_heritage else pgbaton_template }}"
-# `setup --vip` writes this key, which the inventories of earlier releases do not know.
+# `setup --vip` writes these keys, which the inventories of earlier releases do not know.
 pgbaton_vip_settings: >-
-  {{ pgbaton_own_had | default(pgbaton_all_had | first | default({}), true) | dict2items | selectattr('key', 'eq', 'vip_switchover') | items2dict
+  {{ pgbaton_own_had | default(pgbaton_all_had | first | default({}), true) | dict2items | selectattr('key', 'in', ['vip_switchover', 'vip_hold_logins'])
+     | items2dict
      if 'vip' in pgbaton_settings and (pgbaton_by_setup or pgbaton_heritage) else {} }}
 pgbaton_merged: >-
   {{ pgbaton_plain | combine({} if pgbaton_site in ['', none] else {'site': pgbaton_site | string},

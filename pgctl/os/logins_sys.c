@@ -1,0 +1,74 @@
+#include "pgctl/os/logins_sys.h"
+
+#include <poll.h>
+
+#include "base/clock_sys.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "pgctl/os/proc_sys.h"
+
+#define NEWEST        128 /* Older children are through with their login, or hang in it. */
+#define LOOK_EVERY_MS 4
+#define ARRIVAL_MS    40 /* A connection that was made before the wait has its process by then. */
+#define CALM_MS       20 /* A driver sends its first statements in this time. */
+
+struct watched {
+    pid_t pids[NEWEST];
+    uint32_t count;
+};
+
+/* Until it has read the client's first packet, a child has the title of the postmaster. So that
+ * covers the handshake of TLS. */
+bool logins_title_is_under_way(const char *title)
+{
+    if (!text_starts_with(title, "postgres: ")) {
+        return title[0] != '\0';
+    }
+    return proc_title_is_session(title) &&
+           (text_ends_with(title, " initializing") || text_ends_with(title, " authentication") ||
+            text_ends_with(title, " startup"));
+}
+
+static void watch_if_under_way(void *context, pid_t pid)
+{
+    struct watched *watched = context;
+    char title[PROC_TITLE_SIZE];
+
+    if (proc_read_title(pid, title) && logins_title_is_under_way(title)) {
+        watched->pids[watched->count++] = pid;
+    }
+}
+
+static void look(pid_t postmaster, bool takes_new_ones, struct watched *watched)
+{
+    const struct watched before = *watched;
+
+    watched->count = 0;
+    if (takes_new_ones) {
+        proc_each_newest(postmaster, NEWEST, watch_if_under_way, watched);
+        return;
+    }
+    for (uint32_t i = 0; i < before.count; i++) {
+        watch_if_under_way(watched, before.pids[i]);
+    }
+}
+
+void logins_await(pid_t postmaster, uint64_t most_ms)
+{
+    const uint64_t began_ms = clock_boot_ms();
+    struct watched watched = {.count = 0};
+    uint64_t busy_ms = began_ms;
+
+    for (;;) {
+        const uint64_t now_ms = clock_boot_ms();
+
+        /* It was under way until some time after the last look. */
+        busy_ms = watched.count > 0 ? now_ms : busy_ms;
+        look(postmaster, time_since(now_ms, began_ms) < ARRIVAL_MS, &watched);
+        if ((watched.count == 0 && time_since(now_ms, busy_ms) >= CALM_MS) ||
+            time_since(now_ms, began_ms) >= most_ms) {
+            return;
+        }
+        (void)poll(NULL, 0, LOOK_EVERY_MS);
+    }
+}
