@@ -55,6 +55,33 @@ static void test_a_change_of_members_keeps_what_the_user_has_written(void **stat
     }
 }
 
+/* The servers of its backend `waiting` are no nodes. */
+static void test_a_change_of_members_gives_the_file_that_setup_would_write(void **state)
+{
+    struct plan plan = {.node_count = 0};
+    static char before[PROXIES_BYTES];
+    static char after[PROXIES_BYTES];
+    static char changed[PROXIES_BYTES];
+    struct text text;
+
+    (void)state;
+    plan.nodes[plan.node_count++] = (struct plan_node){.name = "n1", .address = "fd00::1"};
+    text_init(&text, before, sizeof before);
+    proxies_add_haproxy(&plan, &text);
+    plan.nodes[plan.node_count++] = (struct plan_node){.name = "again", .address = "fd00::2"};
+    text_init(&text, after, sizeof after);
+    proxies_add_haproxy(&plan, &text);
+    assert_string_not_equal(before, after);
+    assert_non_null(strstr(after, " downinter 50ms fall 1\n    server again 0.0.0.0 backup\n\n"));
+
+    text_init(&text, changed, sizeof changed);
+    proxies_change_haproxy(before, &plan.nodes[1], false, &text);
+    assert_string_equal(changed, after);
+    text_init(&text, changed, sizeof changed);
+    proxies_change_haproxy(after, &plan.nodes[1], true, &text);
+    assert_string_equal(changed, before);
+}
+
 static void test_pgbouncer_leads_to_the_vip_or_to_haproxy(void **state)
 {
     struct plan plan = {.vip = "10.0.0.100/24"};
@@ -82,6 +109,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_example_of_haproxy_is_what_setup_writes),
         cmocka_unit_test(test_a_change_of_members_keeps_what_the_user_has_written),
+        cmocka_unit_test(test_a_change_of_members_gives_the_file_that_setup_would_write),
         cmocka_unit_test(test_pgbouncer_leads_to_the_vip_or_to_haproxy),
     };
 

@@ -8,7 +8,8 @@
 
 EMBED(haproxy_sample, "conf/haproxy.cfg");
 
-/* A line "server NAME HOST:PORT OPTIONS" of HAProxy, as places in its text. */
+/* A line "server NAME HOST:PORT OPTIONS" of HAProxy, as places in its text. Each release takes such
+ * a line for a node, so the servers of the sample that are no nodes have other forms. */
 struct server {
     const char *name;
     const char *address;
@@ -160,8 +161,16 @@ void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
         "pool_mode = transaction\n"
         "ignore_startup_parameters = extra_float_digits\n"
         "; After a failed login PgBouncer refuses clients until it tries again, even if the next\n"
-        "; primary serves by then.\n"
-        "server_connect_timeout = 2\n"
+        "; primary serves by then.\n");
+    if (plan->has_pgbouncers) {
+        text_add(out, "server_connect_timeout = 2\n");
+    } else {
+        text_add(
+            out, "; So it must not give up a login that waits for that primary, for up to 10 s.\n"
+                 "server_connect_timeout = 12\n");
+    }
+    text_add(
+        out,
         "server_login_retry = 0.1\n"
         "; An idle connection to a primary that vanished ends after 3 seconds. On a node the "
         "daemon\n"
