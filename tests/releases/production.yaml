@@ -3,7 +3,6 @@
 #
 #   notice   the answer is the first JSON of this kind that on_event has got
 #   until    the recorder waits for an answer that has this text
-#   without  the facts that begin with one of these words come and go, so they are not recorded
 #   $folder  is the folder of the lab, and $now the present time
 
 # Findings.
@@ -29,7 +28,7 @@
 - {command: settings unset tags.rack, at: replica, changes: true}
 - {command: secrets rotate --check, at: primary}
 - {command: secrets repair, at: primary, changes: true}
-- {command: admit --check 10.1.0.0/24, at: primary, statuses: [0, 1]}
+- {command: admit --check 10.1.0.0/24, at: primary, statuses: [1]}  # No line has samenet.
 - {command: pgbouncer disable, at: replica, changes: true}
 
 # Notifications.
@@ -74,7 +73,7 @@
 - {command: "restore --to 2001-01-01T00:00Z --force", at: primary, statuses: [1]}
 - {command: restore --to $now --check, at: replica, statuses: [1]}
 - {command: restore --to $now --check --stanza demo, at: primary}
-- {command: restore --list-drops --since $now, at: primary, changes: true, statuses: [0, 1]}
+- {command: restore --list-drops --since $now, at: primary, changes: true}
 - command: restore --to latest --into $folder/$primary/postgres/one --database postgres --port 15502
   at: primary
   changes: true

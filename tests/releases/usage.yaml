@@ -5,6 +5,7 @@
 #   at        the node on which the command runs, if not on the client
 #   read      how programs read the answer: json, yaml, metrics, columns, or words of a `pattern`
 #   values    all values count, and not only their types
+#   without   the facts that begin with one of these words come and go, so they are not recorded
 #   statuses  with which the step is kept, if not 0, 200 and 202
 #   changes   the step changes the cluster, so it is taken only once
 #   then      what must follow
@@ -90,7 +91,7 @@
 - {request: GET /patroni, to: replica, read: json}
 - {request: GET /health, to: primary, read: json}
 - {request: GET /health, to: replica, read: json}
-- {request: GET /cluster, to: primary, read: json}
+- {request: GET /cluster, to: primary, read: json, without: ".members[].reloading"}
 - {request: GET /cluster, to: replica, read: json}
 - {request: GET /history, to: primary, read: json}
 - {request: GET /history, to: replica, read: json}
@@ -191,7 +192,7 @@
 - {request: DELETE /restart, to: replica, changes: true}
 - command: switchover demo --candidate $replica --scheduled 2099-01-01T00:00:00+00:00 --force
   changes: true
-- {request: GET /cluster, to: primary, read: json}
+- {request: GET /cluster, to: primary, read: json, without: ".members[].reloading"}
 - {command: flush demo switchover --force, changes: true}
 - request: POST /switchover
   to: primary
@@ -201,7 +202,7 @@
 
 # A pause.
 - {command: pause --wait, changes: true}
-- {request: GET /cluster, to: primary, read: json}
+- {request: GET /cluster, to: primary, read: json, without: ".members[].reloading"}
 - {request: GET /metrics, to: primary, read: metrics}
 - {command: list, read: words, pattern: "Maintenance mode: on"}
 - {command: secrets rotate --check, at: primary, changes: true, statuses: [1]}
