@@ -7,7 +7,7 @@ import signal
 import subprocess
 import threading
 
-from lab import PATIENCE, Lab, clean_environment
+from lab import PATIENCE, AlwaysBareLab, Lab, clean_environment
 from quick_start import QuickStartLab
 
 TESTER = "user=tester password=tester dbname=postgres"
@@ -18,6 +18,7 @@ class Chores:
     """For a subclass of Lab."""
 
     has_tester = False
+    other_ctl = None  # The pgbatonctl of a release, for begin().
 
     def add_tester(self):
         self.sql(None, "CREATE ROLE tester LOGIN SUPERUSER PASSWORD 'tester';"
@@ -51,8 +52,11 @@ class Chores:
 
     def begin(self, name, *words, variables=None):
         """Starts pgbatonctl on a node, without a terminal."""
+        ctl = self._ctl_command(name)[1]
+        if self.other_ctl:
+            ctl = [self.other_ctl, "-c", self.node(name).settings_file]
         return self.net.popen(
-            name, [*self._ctl_command(name)[1], *map(str, words)], text=True,
+            name, [*ctl, *map(str, words)], text=True,
             env=clean_environment() | (variables or {}), stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
@@ -151,6 +155,10 @@ class ChoresLab(Chores, Lab):
     def set_up(self):
         self.recover()
         self.add_tester()
+
+
+class BareChoresLab(ChoresLab, AlwaysBareLab):
+    pass
 
 
 class QuickChoresLab(Chores, QuickStartLab):

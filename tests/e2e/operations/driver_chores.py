@@ -1,10 +1,13 @@
 """`settings set` and `secrets rotate`, for test_killed.py."""
 
+import contextlib
 import signal
+from collections.abc import Iterator
 
-from chores_lab import ChoresLab, finish
+from chores_lab import BareChoresLab, ChoresLab, finish
 from lab import PATIENCE
 from operation_driver import Driver, steps_of
+from release import FIRST_WITH_CHORES, Release, primary_last, upgrade
 
 
 class SettingsSet(Driver):
@@ -14,13 +17,16 @@ class SettingsSet(Driver):
 
     def __init__(self) -> None:
         super().__init__()
-        self.lab = self.enter_context(ChoresLab(names=("n1",)))
-        self.lab.recover()
-        self.before = self.lab.node("n1").read_settings()
+        self.make_lab()
         self.words = ("settings", "set", "restapi.request_queue_size=9",
                       "restapi.authentication.username=other")
 
+    def make_lab(self) -> None:
+        self.lab = self.enter_context(ChoresLab(names=("n1",)))
+        self.lab.recover()
+
     def break_off(self, step: str, variables: dict[str, str]) -> None:
+        self.before = self.lab.node("n1").read_settings()
         process = self.lab.begin("n1", *self.words, variables=variables)
         said = process.communicate(timeout=PATIENCE)[0]
         assert process.returncode == -signal.SIGKILL or "has ended half way" in said, said
@@ -48,9 +54,12 @@ class SecretsRotate(Driver):
 
     def __init__(self) -> None:
         super().__init__()
+        self.make_lab()
+        self.old: dict[str, str] = {}
+
+    def make_lab(self) -> None:
         self.lab = self.enter_context(ChoresLab(ttl=10))
         self.lab.set_up()
-        self.old: dict[str, str] = {}
 
     def break_off(self, step: str, variables: dict[str, str]) -> None:
         self.old = self.lab.secrets("n1")
@@ -70,4 +79,63 @@ class SecretsRotate(Driver):
 
 
 class SecretsRotateFrom(SecretsRotate):
+    victim = "n2"
+
+
+@contextlib.contextmanager
+def cluster_of_the_release(driver: Driver, names: tuple[str, ...]) -> Iterator[ChoresLab]:
+    """A new one for each case. In the block all programs are 0.6.0, and then it is upgraded."""
+    driver.close()
+    programs = Release(FIRST_WITH_CHORES).programs()
+    lab = driver.enter_context(
+        BareChoresLab(ttl=10, names=names, daemon=(str(programs / "pgbaton"),)))
+    lab.other_ctl = programs / "pgbatonctl"
+    yield lab
+    lab.other_ctl = None
+    for name in primary_last(lab):
+        upgrade(lab, name)
+
+
+class SettingsSetOfRelease(SettingsSet):
+    """Release 0.6.0 has left its journal."""
+
+    steps = ("write",)
+
+    def make_lab(self) -> None:
+        """break_off() makes it."""
+
+    def break_off(self, step: str, variables: dict[str, str]) -> None:
+        with cluster_of_the_release(self, ("n1",)) as self.lab:
+            self.lab.recover()
+            super().break_off(step, variables)
+            assert (self.lab.node("n1").raft / "settings.json").exists()
+
+
+class SecretsRotateOfRelease(SecretsRotate):
+    """Release 0.6.0 has left two passwords in the settings of some nodes, or of all."""
+
+    steps: tuple[str, ...] = ("store", "alter", "prove")
+
+    def make_lab(self) -> None:
+        """break_off() makes it."""
+
+    def break_off(self, step: str, variables: dict[str, str]) -> None:
+        with cluster_of_the_release(self, ("n1", "n2", "n3")) as self.lab:
+            self.lab.set_up()
+            super().break_off(step, variables)
+            assert "next_password" in "".join(self.lab.files().values())
+
+    def go_on(self, step: str) -> None:
+        begun = self.lab.node("n1").read_settings()["postgresql"]["authentication"]
+        super().go_on(step)
+        # The first node stores last. Until then no role has changed, and it chooses anew.
+        if (self.victim, step) != ("n2", "store"):
+            assert self.lab.secrets("n1")["superuser"] == begun["superuser"]["next_password"]
+        self.lab.assert_streams_begin_anew()
+
+
+class SecretsRotateFromOfRelease(SecretsRotateOfRelease):
+    """After `forget`, this node has only the new passwords, and the first node still has both."""
+
+    steps = ("store", "forget")
     victim = "n2"

@@ -14,7 +14,9 @@ import urllib.request
 import pytest
 
 from lab import PATIENCE, POSTGRES_PROGRAMS, REST_PORT, clean_environment, dsn
-from release import WITH_BACKUPS, install, long_unless_newest, primary_last, run, switch, upgrade
+from release import (
+    WITH_BACKUPS, WITH_CHORES, install, long_unless_newest, primary_last, run, switch, upgrade
+)
 from release_production import production_lab
 from release_usage import wait_for_a_backup
 from test_restore import await_archive, await_story, codes, kept, restore, write
@@ -193,6 +195,31 @@ def test_the_certificates_stay_and_the_repository_is_listed_extended_and_restore
     cluster.assert_whole([1, 2])
     assert_all_verify(lab, ca_file)
     assert certificates(lab) == issued
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("cluster", WITH_CHORES, ids=str, indirect=True)
+def test_the_results_of_the_restore_tests_of_the_release_stay(cluster):
+    lab, node = cluster.lab, cluster.node
+    test = ("backup", "test", "--scratch", node.home)
+    cluster.old(*test)
+    check = lab.dir / "check.sql"
+    check.write_text("SELECT false")
+    failed = run(lab, cluster.old_ctl, "-c", node.settings_file, *test, "--sql", check,
+                 where=node.name)
+    assert failed.returncode == 1, failed.stdout + failed.stderr
+
+    def told():
+        """The last success, while the later failure is a finding."""
+        is_failed = "backup_test_failed" in codes(lab, node.name)
+        return is_failed and lab.rest(node.name, "/cluster")[1].get("backup", {}).get("tested")
+
+    before = lab.wait_for(told, "both results")
+    for name in primary_last(lab):
+        upgrade(lab, name)
+    assert before.items() <= lab.wait_for(told, "both results from this build").items()
+    lab.ctl(*map(str, test), on=node.name)
+    lab.wait_for(lambda: "backup_test_failed" not in codes(lab, node.name), "no finding")
 
 
 each_break = pytest.mark.parametrize("place, end", [
