@@ -9,9 +9,11 @@ import one_server
 import repository as repositories
 from lab import BareLab, Lab
 from one_server import DATA, ETC, begin, finish, refuse, sql, succeed
-from release import NEWEST
+from release import FIRST_WITH_SOURCES, Release
 
 PUSH = "pgbackrest --stanza=demo archive-push %p"
+# The last release that does not compare pg1-path with its data directory.
+OLDER = Release(FIRST_WITH_SOURCES)
 
 
 def blamed(lab):
@@ -101,11 +103,11 @@ def test_join_and_backup_enable_name_the_path_of_a_converted_server():
 
 
 @pytest.mark.long
-@pytest.mark.bare("the last release may not know all that `setup` writes now")
+@pytest.mark.bare("that release may not know all that `setup` writes now")
 def test_an_older_node_is_not_blamed_and_shows_the_finding_of_a_newer_one():
     parameters = {"archive_mode": "on", "archive_command": PUSH}
     with BareLab(dcs={"postgresql": {"parameters": parameters}}) as lab:
-        lab.node("n1").command = (str(NEWEST.programs() / "pgbaton"),)
+        lab.node("n1").command = (str(OLDER.programs() / "pgbaton"),)
         repositories.equip(lab)
         for name in ("n1", "n2"):
             node = lab.node(name)
