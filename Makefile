@@ -84,7 +84,7 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
 	e2e-install e2e-patroni e2e-pooling e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
 	mutants picture portable quick rpm soak switchovers vm e2e-containers check-all check-rest deps-check life site \
-	e2e-pgbackrest e2e-next-debian life-debian logins
+	e2e-pgbackrest e2e-next-debian life-debian logins e2e-apps
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -241,6 +241,12 @@ e2e-patroni: deps
 	@$(call install_packages,patroni)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/setup/from_patroni.py
+
+# Graphite, Kea, Minion and Redmine meet each planned change and each fault.
+e2e-apps:
+	@$(call install_packages,build server check apps)
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) tests/as-root.sh $(PYTHON) -m pytest -q -s --tb=short tests/e2e/apps/apps.py
 
 # Clusters of every release are upgraded, and what their users wrote is replayed against this build.
 e2e-releases: deps
