@@ -29,7 +29,7 @@ def servers(lab, shift=0):
     with lab.net.inside("client"), contextlib.suppress(OSError):
         with urllib.request.urlopen(url, timeout=5) as answer:
             rows = csv.DictReader(answer.read().decode().lstrip("# ").splitlines())
-        return {(row["pxname"], row["svname"]): row for row in rows if row["check_status"]}
+        return {(row["pxname"], row["svname"]): row for row in rows}
     return {}
 
 

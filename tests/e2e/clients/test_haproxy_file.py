@@ -13,6 +13,7 @@ import re
 import resource
 import socket
 import socketserver
+import struct
 import subprocess
 import threading
 import time
@@ -22,8 +23,8 @@ import pytest
 
 import net
 from lab import PATIENCE, POLL_SECONDS, POSTGRES_PORT, READ_PORT, REST_PORT, ROOT, STATS_PORT, WRITE_PORT
+from test_haproxy import CLOCK, SHIPPED
 
-SHIPPED = ROOT / "conf/haproxy.cfg"
 NAMES = ("n1", "n2", "n3")
 IPV4, IPV6 = net.SUBNET, "fd77::"
 # The paths to which a node answers 200. One that is "stopping" has announced a planned stop.
@@ -255,6 +256,32 @@ def test_the_wait_counts_from_the_loss_of_the_primary_and_then_logins_fail_at_on
     [login] = site.hold()
     site.set_primary("n3")
     assert answer(login) == "n3"
+
+
+@pytest.mark.long
+def test_the_wait_ends_if_no_node_was_ever_the_primary_as_in_a_standby_cluster(site):
+    site.states["n1"] = "replica"
+    site.start()
+    [login] = site.hold()
+    assert answer(login) == "" and site.statistics()["waiting", "not-yet1"]["status"] == "DOWN"
+    assert answer(site.log_in(READ_PORT)) in NAMES
+
+
+@pytest.mark.parametrize("seconds", [3600, -3600])
+def test_a_step_of_the_wall_clock_does_not_end_the_wait(site, seconds):
+    clock = site.dir / "clock"
+    clock.write_bytes(bytes(32))
+    assert CLOCK.exists()
+    site.start(before=("env", f"LD_PRELOAD={CLOCK}", f"HARDWARE={clock}"))
+    site.lose_primary()
+    [login] = site.hold()
+    with open(clock, "r+b") as file:
+        file.write(struct.pack("=q", seconds * 10**9))
+    checks = site.checks_of("n2")
+    wait_for(lambda: site.checks_of("n2") > checks + 10, "checks after the step")
+    assert site.statistics()["waiting", "not-yet1"]["status"] == "UP"
+    site.set_primary("n2")
+    assert answer(login) == "n2"
 
 
 def test_a_waiting_login_goes_to_a_primary_that_turns_out_to_be_suspended(site):
