@@ -22,7 +22,8 @@ import urllib.request
 import pytest
 
 import net
-from lab import PATIENCE, POLL_SECONDS, POSTGRES_PORT, READ_PORT, REST_PORT, ROOT, STATS_PORT, WRITE_PORT
+from lab import (PATIENCE, POLL_SECONDS, POSTGRES_PORT, READ_PORT, REST_PORT, ROOT, STATS_PORT,
+                 WRITE_PORT)
 from test_haproxy import CLOCK, SHIPPED
 
 NAMES = ("n1", "n2", "n3")
@@ -110,8 +111,8 @@ class Site:
         file = self.dir / "haproxy.cfg"
         file.write_text(re.sub(r"10\.0\.0\.(?=\d+:)", subnet, text or SHIPPED.read_text()))
         with open(self.dir / "haproxy.log", "a") as log:
-            process = self.net.popen("client", [*before, "haproxy", "-db", "-f", str(file), *options],
-                                     stdout=log, stderr=subprocess.STDOUT)
+            command = [*before, "haproxy", "-db", "-f", str(file), *options]
+            process = self.net.popen("client", command, stdout=log, stderr=subprocess.STDOUT)
         self.undo.callback(process.wait)
         self.undo.callback(process.kill)
         wait_for(lambda: process.poll() is not None or self.has_checked(), "the first checks")
@@ -399,4 +400,5 @@ def test_it_starts_without_root_and_with_few_files_as_in_the_container(site):
     [login] = site.hold()
     site.set_primary("n2")
     assert answer(login) == "n2"
-    assert re.search(r"^Server serving/n2 is UP", (site.dir / "haproxy.log").read_text(), re.MULTILINE)
+    log = site.dir / "haproxy.log"
+    wait_for(lambda: "\nServer serving/n2 is UP" in log.read_text(), "the line in its output")

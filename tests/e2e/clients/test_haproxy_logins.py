@@ -133,12 +133,13 @@ def test_after_a_crash_a_login_waits_as_soon_as_haproxy_knows(lab, crash):
 def test_a_session_outlives_a_killed_daemon_and_a_login_waits_for_the_next_one(lab):
     primary = lab.wait_for_primary()
     # The lease must outlast the gap, even on a busy machine.
-    with configured(lab, "ttl", 30), haproxy(lab), concurrent.futures.ThreadPoolExecutor(1) as thread, \
+    with configured(lab, "ttl", 30), haproxy(lab), \
+            concurrent.futures.ThreadPoolExecutor(1) as thread, \
             contextlib.closing(lab.connect(proxied(lab))) as session:
         lab.kill_daemon(primary)
         lab.wait_for(lambda: holds_logins(lab), "HAProxy that misses the daemon")
         login = thread.submit(lab.sql, proxied(lab), WRITE)
-        lab.wait_for(lambda: servers(lab)["waiting", "BACKEND"]["scur"] == "1", "a login that waits")
+        lab.wait_for(lambda: servers(lab)["waiting", "BACKEND"]["scur"] == "1", "a waiting login")
         lab.start(primary)
         assert login.result(PATIENCE)
         session.cursor().execute(WRITE)
@@ -160,7 +161,8 @@ def pgbouncer_of_a_client(lab, server):
     text = (lab.nodes["n1"].settings_file.parent / "pgbouncer.ini").read_text()
     text = text.replace(f"* = host={shipped.VIP} port=5432", f"* = {server}")
     assert server in text
-    (folder / "pgbouncer.ini").write_text(re.sub("/etc/pgbouncer|/var/run/postgresql", str(folder), text))
+    text = re.sub("/etc/pgbouncer|/var/run/postgresql", str(folder), text)
+    (folder / "pgbouncer.ini").write_text(text)
     (folder / "userlist.txt").write_text(f'"{USER}" "{PASSWORD}"\n')
     (folder / "ca.crt").write_text(lab.ctl("tls", "authority", on="n1").stdout)
     own_by_postgres(folder)
