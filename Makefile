@@ -300,10 +300,10 @@ portable: deps
 	@$(call install_packages,arm64 machines portable)
 	@tests/portable/run.sh $(PARTS)
 
-# The guard in a virtual machine, which its watchdog may reset.
+# The guard with a watchdog, and the queue in which logins wait, in a virtual machine with Debian's kernel.
 vm:
 	@$(call install_packages,vm)
-	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon
+	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon $(OUT)/tests/vm/syn_queue
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
 
 # The quick start on three virtual machines, and the faults of whole machines; one: make machines ONLY=snapshot
@@ -551,8 +551,8 @@ $(OUT)/tests/jepsen/hardware.so: tests/jepsen/hardware.c $(FLAGS)
 	@mkdir -p $(@D)
 	$(call say,CC) $(CC) $(filter-out -fPIE -MMD -MP,$(ALL_CFLAGS)) -fPIC -shared -o $@ $<
 
-# It runs where there are no libraries either.
-$(OUT)/tests/vm/daemon: $(OUT)/tests/vm/daemon.o $(OUT)/libpgbaton.a
+# These run where there are no libraries either.
+$(OUT)/tests/vm/%: $(OUT)/tests/vm/%.o $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(filter-out -pie,$(ALL_LDFLAGS)) -static-pie -o $@ $^
 
 $(OUT)/pgbatonctl: $(OUT)/cli/main.o $(OUT)/revision.o $(OUT)/libcli.a $(OUT)/libpgbaton.a

@@ -14,27 +14,11 @@ import pytest
 
 HERE = pathlib.Path(__file__).parent
 BUILD = pathlib.Path(os.environ["PGBATON_BUILD"])
-KERNEL = HERE.parents[1] / "build/vm-kernel"
 TTL = int(os.environ.get("TTL", "5"))
 
 
 def run(*command, **options):
     return subprocess.run(command, check=True, capture_output=True, timeout=600, **options).stdout
-
-
-@pytest.fixture(name="kernel", scope="module")
-def get_kernel():
-    """The files of Debian's package, downloaded once."""
-    if not KERNEL.exists():
-        depends = run("apt-cache", "depends", "linux-image-cloud-amd64", text=True)
-        new = KERNEL.with_suffix(".new")
-        shutil.rmtree(new, ignore_errors=True)
-        new.mkdir(parents=True)
-        run("apt-get", "-o", "APT::Sandbox::User=root", "download",
-            re.search(r"Depends: (\S+)", depends)[1], cwd=new)
-        run("dpkg-deb", "-x", next(new.glob("*.deb")), new)
-        new.rename(KERNEL)
-    return next(KERNEL.glob("boot/vmlinuz-*"))
 
 
 @pytest.fixture(name="root", scope="module")
@@ -46,7 +30,7 @@ def make_root(kernel, tmp_path_factory):
         (root / name).mkdir(parents=True)
     for program in (shutil.which("busybox"), BUILD / "pgbaton-guard", BUILD / "tests/vm/daemon"):
         shutil.copy(program, root / "bin")
-    drivers = [next(KERNEL.rglob(f"{name}.ko")) for name in ("watchdog", "softdog")]
+    drivers = [next(kernel.parents[1].rglob(f"{name}.ko")) for name in ("watchdog", "softdog")]
     for path in (HERE / "init", HERE / "server", *drivers):
         shutil.copy(path, root)
         (root / path.name).chmod(0o755)
