@@ -128,7 +128,7 @@ enum pg_unfit {
     PG_UNFIT_SHUTTING, /* Somebody has begun a smart shutdown: nobody can log in any more. */
     PG_UNFIT_SILENT,   /* A log-in or a commit does not come back, or the status is not told. */
     PG_UNFIT_BROKEN,   /* Files that it needs are gone, or it reports damage. */
-    PG_UNFIT_LACKING,  /* A standby lacks a tablespace that it never had. It may run on. */
+    PG_UNFIT_LACKING,  /* It lacks a tablespace; a primary, one for temporary tables. It runs on. */
     PG_UNFIT_REFUSING, /* Every log-in fails for another reason. Old sessions may work on. */
 };
 

@@ -232,6 +232,9 @@ static void testify_unfit(struct recorder *recorder, const struct ha *ha)
         text_print(
             own->detail, sizeof own->detail, "new sessions for its last %s: %s", span,
             ha->facts.why_unfit);
+    } else if (ha->facts.unfit == PG_UNFIT_LACKING) { /* It has taken writes all the time. */
+        own->cause = EVENT_CAUSE_UNFIT;
+        text_copy_cut(own->detail, sizeof own->detail, ha->facts.why_unfit);
     } else {
         own->earlier_ms = unfit_ms;
     }

@@ -388,6 +388,23 @@ static void test_writes_do_not_stop_when_a_primary_begins_to_refuse_logins(void 
     assert_non_null(strstr(sentence, "could not serve new sessions for its last 30"));
 }
 
+static void test_writes_do_not_stop_while_a_primary_lacks_its_temporary_tablespace(void **state)
+{
+    struct lab_node *node = lab_node(lab, old);
+
+    (void)state;
+    node->ha->dynamic.primary_probe_timeout_ms = 30000;
+    for (uint64_t id = 1; id <= NODES; id++) {
+        lab_node(lab, id)->pg.facts.lacked_tablespaces = PG_LACKS_NONE | (id == old ? 2 : 0);
+    }
+    node->pg.facts.unfit = PG_UNFIT_LACKING;
+    node->pg.facts.unfit_since_ms = node->ha->now_ms;
+    text_copy_cut(node->pg.facts.why_unfit, PG_TEXT_SIZE, "it lacks the files of a tablespace");
+    run(30000 + 3 * TTL_MS);
+    assert_int_equal(story_cause(newest()), EVENT_CAUSE_UNFIT);
+    assert_in_range(story_duration_ms(newest()), 1, TTL_MS);
+}
+
 static void make_synchronous(bool is_strict)
 {
     lab->dynamic.sync_mode = HA_SYNC_QUORUM;
@@ -572,6 +589,8 @@ int main(void)
         cmocka_unit_test_setup(test_nobody_stays_the_primary_while_it_is_down, set_up),
         cmocka_unit_test_setup(
             test_writes_do_not_stop_when_a_primary_begins_to_refuse_logins, set_up),
+        cmocka_unit_test_setup(
+            test_writes_do_not_stop_while_a_primary_lacks_its_temporary_tablespace, set_up),
         cmocka_unit_test_setup(test_writes_go_on_only_when_commits_are_acknowledged, set_up),
         cmocka_unit_test_setup(
             test_a_new_primary_looks_closely_until_its_replicas_have_come, set_up),
