@@ -421,7 +421,7 @@ MUTANTS: list[tuple[str, ...]] = [
      "if (ha->rounds.looked_seen_ms != ha->rounds.seen_ms || gets_more) {",
      "(void)gets_more;\n    if (ha->rounds.looked_seen_ms != ha->rounds.seen_ms) {"),
     ("hold-order", "the primary stops while clients of PgBouncer still work", "ha/member/planned.c",
-     "if (hold_ask(ha)) {", "if (hold_ask(ha) || true) {"),
+     "&& hold_ask(ha) &&", "&& (hold_ask(ha) || true) &&"),
     ("pool-kill", "idle clients of PgBouncer are ended without the key",
      "pgctl/sql/pgbouncer_stuck_pq.c",
      "} else if (may_kill) {", "} else if (may_kill || true) {"),
