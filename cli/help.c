@@ -127,7 +127,7 @@ static const struct help {
      "still being prepared.",
      {"switchover --candidate n2"},
      "All sessions on the old primary end, their open transactions are rolled back, and writes "
-     "stop for a moment."},
+     "stop for a moment. Unlogged tables are empty afterwards."},
     {"failover",
      "Makes the replica that you name the primary. Use it when the primary is lost and no replica "
      "takes over by itself. While the primary is healthy, use `switchover`.",
@@ -196,7 +196,7 @@ static const struct help {
      "the replica serves no reads and cannot take over."},
     {"ok-to-stop",
      "Ends with status 0 if this node, or the named member, may stop now: the others keep a "
-     "majority and a primary, commits go on, and the archive gets no gap. Otherwise it says why "
+     "majority and a primary, commits go on, no replica is missed for a second copy of them, and the archive gets no gap. Otherwise it says why "
      "not, and ends with 1.",
      {"ok-to-stop", "ok-to-stop --wait --timeout 120"},
      "None. But it reserves nothing, so ask for one node at a time."},

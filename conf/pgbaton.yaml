@@ -323,6 +323,8 @@ tags:
 #vip_switchover: false
 # The node that takes the addresses of vip over ends the dead sessions of the old primary, which would otherwise hang. With false this node neither ends any nor reports its own. (default true; reload)
 #vip_tickle: true
+# While this primary hands over or restarts, new logins at the addresses of vip wait for the next primary, for up to 10 seconds. With false they are refused. (default false; reload)
+#vip_hold_logins: false
 
 tls:
   # The key of the cluster's own certificate authority, as `pgbatonctl tls new-secret` prints it. It is the same on every node. With it the node issues and renews its own certificate for PostgreSQL and the API, unless you have given them one. (reload)
