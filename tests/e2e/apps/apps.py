@@ -10,6 +10,8 @@ import contextlib
 import pytest
 
 import disturbances
+import manual
+import net
 import shipped
 from debian_programs import PASSWORD, PROGRAMS, Kea
 from lab import POSTGRES_PORT, WRITE_PORT, dsn, now
@@ -28,6 +30,13 @@ def cluster_of_the_quick_start():
         yield lab
 
 
+def set_the_kernel_of_the_clients(lab):
+    """As the manual asks for a program that logs in for each request."""
+    [settings] = manual.blocks(manual.section("clients", "Notice a lost node"), "text")
+    net.run("ip", "netns", "exec", f"{lab.net.prefix}client", "sysctl", "-w",
+            *settings.replace(" = ", "=").split())
+
+
 def install_and_start(program):
     """With a role and a database as in the quick start."""
     program.lab.sql(None, f"CREATE ROLE {program.name} LOGIN PASSWORD %s", PASSWORD)
@@ -39,6 +48,7 @@ def install_and_start(program):
 @pytest.fixture(name="programs", scope="module")
 def programs_in_use(whole_lab):
     lab = whole_lab
+    set_the_kernel_of_the_clients(lab)
     programs = [kind(lab, way, *place) for kind in PROGRAMS for way, place in WAYS.items()]
     with lab.haproxy(), contextlib.ExitStack() as users:
         for place in WAYS.values():
@@ -152,7 +162,8 @@ def test_a_planned_change_fails_no_login_and_one_request_at_most(lab, programs, 
 @pytest.mark.parametrize("fault",
                          [killed_postmaster, killed_child, killed_daemon, power_cut, cut_link])
 def test_they_go_on_after_a_fault_and_lose_nothing(lab, programs, fault):
-    meet(lab, programs, fault)
+    _, errors = meet(lab, programs, fault)
+    assert not [name for name, failed in errors.items() if "TimeoutError" in str(failed)], "it hung"
 
 
 def test_no_alarm_follows_all_that(lab, programs):

@@ -35,7 +35,6 @@ AS_NOBODY = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "
 # Each of the four drivers is built on libpq, which begins the message of a failed login like this.
 FAILED_LOGIN = "connection to server at "
 
-ANSWER_SECONDS = 30  # A user gives up a page after this long.
 _ports = itertools.count(9000)
 
 
@@ -117,7 +116,7 @@ class Program(abc.ABC):
         headers = {"Content-Type": "application/json"}
         if login:
             headers["Authorization"] = f"Basic {base64.b64encode(login.encode()).decode()}"
-        server = http.client.HTTPConnection("127.0.0.1", self.own_port, timeout=ANSWER_SECONDS)
+        server = http.client.HTTPConnection("127.0.0.1", self.own_port, timeout=PATIENCE)
         with contextlib.closing(server):
             with self.lab.net.inside("client"):
                 server.connect()
@@ -328,7 +327,7 @@ class Kea(Program):
         transaction = int.from_bytes(bytes([kind]) + machine[3:], "big")
         header = self.HEADER.pack(1, 1, 6, 1, transaction, bytes(4), socket.inet_aton(self.RELAY),
                                   machine, b"\x63\x82\x53\x63")
-        for _ in range(ANSWER_SECONDS):
+        for _ in range(int(PATIENCE)):
             relay.send(header + bytes([self.MESSAGE_TYPE, 1, kind, *options, self.END]))
             with contextlib.suppress(TimeoutError):
                 while self.HEADER.unpack_from(answer := relay.recv(1500))[4] != transaction:
