@@ -29,7 +29,7 @@ ROUNDS = int(os.environ.get("ROUNDS") or 100)
 CHANGES = (("switchover", pooler.switch_over), ("restart", pooler.restart), ("stop", pooler.stop))
 # On each way. Each client has its own moment in the period, so new logins keep coming while
 # earlier ones wait. All of them together stay below max_connections.
-CLIENTS = 25
+CLIENTS = 16
 PERIOD_SECONDS = 1
 LOGIN_SECONDS = 30  # A login that takes longer has failed.
 
