@@ -145,7 +145,7 @@ def aims_table(results: Result) -> str:
     rows = []
     for case in measured_cases(results):
         runs = runs_of(results, OURS, case)
-        if case.fault in AIMED and good(runs):
+        if case.fault in AIMED and case.way in DIRECT_WAYS and good(runs):
             floor = runs_of(results, OURS, case._replace(fault=FLOOR))
             above = median(runs) - median(floor)
             rows.append([

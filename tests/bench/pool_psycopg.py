@@ -65,13 +65,19 @@ def main(kind: str, dsn: str, count: str, period: str, pause: str, statement: st
     request = with_pool(dsn, sessions, statement) if kind == "pool" else with_login(dsn, statement)
 
     def work(session: int) -> None:
+        """Without a pool, requests come at their times, whatever has become of earlier ones."""
+        has_failed = False
         while True:
+            if has_failed and kind == "pool":
+                time.sleep(float(pause))
+            else:
+                await_turn(session / sessions, float(period))
             try:
                 say(session, "ok", request(session))
-                await_turn(session / sessions, float(period))
+                has_failed = False
             except psycopg.Error as error:
                 say(session, "error", error)
-                time.sleep(float(pause))
+                has_failed = True
 
     threads = [threading.Thread(target=work, args=(session,)) for session in range(sessions)]
     for thread in threads:

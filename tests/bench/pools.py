@@ -31,12 +31,12 @@ DRIVERS = {"psycopg": "psycopg", "jdbc": "JDBC", "login": "a login for each requ
 DATABASE = "app"
 PASSWORD = "bench-application"
 GENERATION = "bench.generation"
-# As many logins as a pool has transactions would need all cores.
-SESSIONS = {"psycopg": 32, "jdbc": 32, "login": 4}
+SESSIONS = 32
+LOGINS = 20  # A second. As many as a pool has transactions would need all cores.
 SHARE = 0.9
 # All in seconds.
-PERIOD = 0.2  # Each session makes one transaction in this time.
-PAUSE = 0.05  # A session waits for this long after an error.
+PERIOD = 0.2  # Each session of a pool makes one transaction in this time.
+PAUSE = 0.05  # A session of a pool waits for this long after an error.
 WINDOW = 1.0  # Over this time the usual throughput is measured, and a throughput has to last.
 HANG = 3.0
 
@@ -60,7 +60,8 @@ def command(driver: str, target: Target, work: float) -> list[str]:
     url = f"postgresql://{hosts}/{DATABASE}?user={driver}&password={PASSWORD}"
     statement = (f"INSERT INTO orders SELECT now() FROM pg_sleep({work}) RETURNING concat("
                  f"pg_postmaster_start_time(), current_setting('{GENERATION}', true))")
-    load = [str(SESSIONS[driver]), str(PERIOD if work < PERIOD else 0), str(PAUSE), statement]
+    period = SESSIONS / LOGINS if driver == "login" else PERIOD if work < PERIOD else 0
+    load = [str(SESSIONS), str(period), str(PAUSE), statement]
     if driver != "jdbc":
         kind = "pool" if driver == "psycopg" else "login"
         return [sys.executable, "-B", str(HERE / "pool_psycopg.py"), kind, url, *load]
@@ -92,7 +93,6 @@ class Application:
         self, cluster: Any, driver: str, load: str, target: Target, log: pathlib.Path
     ) -> None:
         self.work = LOADS[load]
-        self.sessions = SESSIONS[driver]
         self.problems = log.with_suffix(".stderr")
         with log.open("w") as out, self.problems.open("w") as err:
             self.process = cluster.net.popen(
@@ -145,7 +145,7 @@ class Application:
     def is_busy(self) -> bool:
         """Has each session committed? They begin when the pool is full."""
         self.read()
-        return len(self.served) == self.sessions
+        return len(self.served) == SESSIONS
 
     def take_usual(self, now: float) -> None:
         self.read()
