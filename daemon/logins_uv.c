@@ -28,7 +28,8 @@
 #include "pgctl/os/logins_sys.h"
 
 #define POOLER_LOGIN_MS   100 /* PgBouncer does not show its logins, so they get this long. */
-#define SERVER_LOGINS_MS  500 /* A client that hangs in its login holds the stop up this long. */
+#define IDLE_LOGINS_MS    500 /* A client that hangs in its login holds the stop up this long ... */
+#define BUSY_LOGINS_MS    2000 /* ... and a machine that is overloaded this long. */
 #define LOOK_WHILE_DUE_MS 3
 
 /* Only the thread has it while `is_working`. */
@@ -107,7 +108,7 @@ static void work_hold(void *context)
 
 static void work_settle(void *context)
 {
-    logins_await(((struct logins *)context)->job.postmaster, SERVER_LOGINS_MS);
+    logins_await(((struct logins *)context)->job.postmaster, IDLE_LOGINS_MS, BUSY_LOGINS_MS);
 }
 
 static void work_release(void *context)

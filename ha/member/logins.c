@@ -18,7 +18,7 @@
 #include "ha/member/member.h"
 
 /* A stop goes on after this time, even if the daemon has not said that the logins wait. */
-#define QUIET_MOST_MS UINT64_C(1000)
+#define QUIET_MOST_MS UINT64_C(2500)
 
 static bool serves(const struct ha *ha)
 {

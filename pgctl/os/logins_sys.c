@@ -15,6 +15,7 @@
 struct watched {
     pid_t pids[NEWEST];
     uint32_t count;
+    bool some_work; /* One of them runs, or waits for a processor or a disk. */
 };
 
 /* Until it has read the client's first packet, a child has the title of the postmaster. So that
@@ -36,6 +37,7 @@ static void watch_if_under_way(void *context, pid_t pid)
 
     if (proc_read_title(pid, title) && logins_title_is_under_way(title)) {
         watched->pids[watched->count++] = pid;
+        watched->some_work = watched->some_work || !proc_is_asleep(pid);
     }
 }
 
@@ -44,6 +46,7 @@ static void look(pid_t postmaster, bool takes_new_ones, struct watched *watched)
     const struct watched before = *watched;
 
     watched->count = 0;
+    watched->some_work = false;
     if (takes_new_ones) {
         proc_each_newest(postmaster, NEWEST, watch_if_under_way, watched);
         return;
@@ -53,20 +56,23 @@ static void look(pid_t postmaster, bool takes_new_ones, struct watched *watched)
     }
 }
 
-void logins_await(pid_t postmaster, uint64_t most_ms)
+void logins_await(pid_t postmaster, uint64_t idle_ms, uint64_t most_ms)
 {
     const uint64_t began_ms = clock_boot_ms();
     struct watched watched = {.count = 0};
     uint64_t busy_ms = began_ms;
+    uint64_t moved_ms = began_ms;
 
     for (;;) {
         const uint64_t now_ms = clock_boot_ms();
+        const uint32_t count_before = watched.count;
 
-        /* It was under way until some time after the last look. */
-        busy_ms = watched.count > 0 ? now_ms : busy_ms;
+        /* They were under way until some time after the last look. */
+        busy_ms = count_before > 0 ? now_ms : busy_ms;
         look(postmaster, time_since(now_ms, began_ms) < ARRIVAL_MS, &watched);
+        moved_ms = watched.some_work || watched.count != count_before ? now_ms : moved_ms;
         if ((watched.count == 0 && time_since(now_ms, busy_ms) >= CALM_MS) ||
-            time_since(now_ms, began_ms) >= most_ms) {
+            time_since(now_ms, moved_ms) >= idle_ms || time_since(now_ms, began_ms) >= most_ms) {
             return;
         }
         (void)poll(NULL, 0, LOOK_EVERY_MS);

@@ -14,9 +14,10 @@ bool logins_title_is_under_way(const char *title);
 
 /*
  * Waits until the logins that are under way have ended, and their clients have had a moment for
- * their first statements. It does not wait for logins that begin later, and never for longer than
- * `most_ms`. Call it on a thread.
+ * their first statements. It does not wait for logins that begin later. It gives up when all of
+ * them have only waited for their clients for `idle_ms`, and after `most_ms` in any case. Call it
+ * on a thread.
  */
-void logins_await(pid_t postmaster, uint64_t most_ms);
+void logins_await(pid_t postmaster, uint64_t idle_ms, uint64_t most_ms);
 
 #endif

@@ -173,12 +173,12 @@ static void test_logins_go_on_when_the_switchover_does_not_happen(void **state)
     assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
-static void test_a_daemon_that_never_answers_holds_a_stop_up_for_a_moment(void **state)
+static void test_a_daemon_that_never_answers_holds_a_stop_up_only_for_seconds(void **state)
 {
     (void)state;
     lab_node(lab, PRIMARY)->login_ms = NEVER_MS;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
-    assert_no_login_is_refused_until(next_epoch_serves, 3000);
+    assert_no_login_is_refused_until(next_epoch_serves, 6000);
 }
 
 static void test_a_candidate_that_lags_in_the_last_moment_calls_nothing_off(void **state)
@@ -251,7 +251,7 @@ int main(void)
         TEST(test_a_daemon_that_leaves_stays_until_the_next_primary_has_the_address),
         TEST(test_a_shutdown_of_all_nodes_holds_no_login),
         TEST(test_logins_go_on_when_the_switchover_does_not_happen),
-        TEST(test_a_daemon_that_never_answers_holds_a_stop_up_for_a_moment),
+        TEST(test_a_daemon_that_never_answers_holds_a_stop_up_only_for_seconds),
         TEST(test_a_candidate_that_lags_in_the_last_moment_calls_nothing_off),
         TEST(test_logins_wait_after_a_crash),
         TEST(test_logins_wait_while_the_postmaster_ends_the_other_processes),
