@@ -12,6 +12,10 @@
 
 #define PGBOUNCER_PORT "6432"
 
+/* Those of conf/haproxy.cfg. */
+#define HAPROXY_PRIMARY_PORT  "5000"
+#define HAPROXY_REPLICAS_PORT "5001"
+
 static const struct node *find_for_dsn(
     const struct node *cluster, const char *role, const char *name)
 {
@@ -138,6 +142,16 @@ static void add_keywords(const struct wanted *wanted, const struct route *route,
     }
 }
 
+/* A query may have these characters of a path as they are. */
+static void add_path(struct text *out, const char *path)
+{
+    for (const char *at = path; *at != '\0'; at++) {
+        const char one[] = {*at, '\0'};
+
+        (strchr("/.~:", *at) != NULL ? text_add : url_add_escaped)(out, one);
+    }
+}
+
 static void add_url(const struct wanted *wanted, const struct route *route, struct text *out)
 {
     const bool is_jdbc = text_equal(wanted->driver, "jdbc");
@@ -169,7 +183,8 @@ static void add_url(const struct wanted *wanted, const struct route *route, stru
     }
     if (wanted->authority != NULL) {
         text_addf(out, "%ssslmode=verify-full&sslrootcert=", before);
-        url_add_escaped(out, wanted->authority);
+        /* Without --via, the string stays the one that releases have printed. */
+        (wanted->via != NULL ? add_path : url_add_escaped)(out, wanted->authority);
     } else if (route->encrypts) {
         /* With "require", node-postgres verifies the server against the system's authorities. */
         text_addf(out, "%ssslmode=%s", before, is_jdbc ? "require" : "no-verify");
@@ -261,15 +276,21 @@ static uint32_t count_members(const struct route *route)
 }
 
 /* The floating address leads to a PgBouncer after each failover only if each node has one. */
+static bool take_pooled_address(const struct node *cluster, struct route *route)
+{
+    const struct route to_all = {.members = route->members};
+
+    return count_members(route) == count_members(&to_all) &&
+           take_address(member_find_leader(cluster), route);
+}
+
 static int choose_one_pgbouncer(
     const struct wanted *wanted, const struct node *cluster, struct route *route)
 {
-    const struct route to_all = {.members = route->members};
     const struct node *member = wanted->name == NULL ? NULL : member_find(cluster, wanted->name);
 
     if (wanted->name == NULL) {
-        return count_members(route) == count_members(&to_all) &&
-                       take_address(member_find_leader(cluster), route)
+        return take_pooled_address(cluster, route)
                    ? CTL_OK
                    : ctl_error(
                          "node-postgres takes only one host, so it needs a floating address "
@@ -287,23 +308,35 @@ static int choose_one_pgbouncer(
     return CTL_OK;
 }
 
-static int route_to_pgbouncers(
-    struct ctl *ctl, const struct wanted *wanted, const struct node *cluster, struct route *route)
+static enum status find_pgbouncers(
+    struct ctl *ctl, struct route *route, bool *found, struct err *err)
 {
     struct node *config = NULL;
     const struct node *names;
     bool has_own = false;
-    struct err err;
 
-    if (ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK ||
-        read_own_pgbouncer(&ctl->settings, route, &has_own, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+    if (ctl_get(ctl, "/config", &config, NULL, err) != STATUS_OK ||
+        read_own_pgbouncer(&ctl->settings, route, &has_own, err) != STATUS_OK) {
+        return err->status;
     }
     names = tree_get(config, "pgbouncer_nodes");
     route->names = names != NULL && names->kind == NODE_LIST && names->count > 0 ? names : NULL;
     /* One that was set up by hand may be older than 1.21, and mix up the statements of clients. */
     route->avoids_prepared = route->names == NULL;
-    if ((route->names == NULL && !has_own) || count_members(route) == 0) {
+    *found = (route->names != NULL || has_own) && count_members(route) > 0;
+    return STATUS_OK;
+}
+
+static int route_to_pgbouncers(
+    struct ctl *ctl, const struct wanted *wanted, const struct node *cluster, struct route *route)
+{
+    bool found = false;
+    struct err err;
+
+    if (find_pgbouncers(ctl, route, &found, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    if (!found) {
         return ctl_error("no node is known to have a PgBouncer. `" CTL_NAME
                          " pgbouncer enable` sets "
                          "one up; if you have done that by hand, run this command on such a node. "
@@ -319,6 +352,72 @@ static int route_to_pgbouncers(
     return wanted->name != NULL || text_equal(wanted->driver, "node")
                ? choose_one_pgbouncer(wanted, cluster, route)
                : CTL_OK;
+}
+
+/* --- The hint. It names only what this command would accept for this cluster and driver. --- */
+
+/* If the search fails, so would --via pgbouncer. The string that was asked for does not need it. */
+static bool pgbouncer_fits(struct ctl *ctl, const struct node *cluster, bool takes_one_host)
+{
+    struct route route = {.members = member_first(cluster, "members")};
+    bool found = false;
+    struct err err;
+
+    return find_pgbouncers(ctl, &route, &found, &err) == STATUS_OK && found &&
+           (!takes_one_host || take_pooled_address(cluster, &route));
+}
+
+static void add_ways_to_primary(
+    struct ctl *ctl, const struct wanted *wanted, const struct node *cluster, struct text *out)
+{
+    const bool takes_one_host = text_equal(wanted->driver, "node");
+    struct route route = {0};
+    const char *ways[3];
+    size_t count = 0;
+
+    if (take_address(member_find_leader(cluster), &route)) {
+        ways[count++] = "--via vip";
+    }
+    if (pgbouncer_fits(ctl, cluster, takes_one_host)) {
+        ways[count++] = "--via pgbouncer";
+    }
+    if (!takes_one_host) {
+        ways[count++] = "--all";
+    }
+    for (size_t i = 0; i < count; i++) {
+        text_addf(out, "%s%s", i == 0 ? "" : i + 1 < count ? ", " : " or ", ways[i]);
+    }
+    if (count == 0) {
+        text_add(out, "port " HAPROXY_PRIMARY_PORT " of an HAProxy");
+    } else if (wanted->role != NULL || wanted->name != NULL) {
+        text_addf(out, " in the place of %s", wanted->role != NULL ? "--role" : "--member");
+    }
+}
+
+static void hint(
+    struct ctl *ctl, const struct wanted *wanted, const struct node *cluster,
+    const struct node *member)
+{
+    const bool takes_any = wanted->role != NULL && text_equal(wanted->role, "any");
+    char ways[128];
+    struct text text;
+
+    text_init(&text, ways, sizeof ways);
+    if (member_is_leader(member) && !takes_any) {
+        add_ways_to_primary(ctl, wanted, cluster, &text);
+    } else if (text_equal(wanted->driver, "node")) {
+        text_add(
+            &text, "port " HAPROXY_REPLICAS_PORT " of an HAProxy, which leads to the replicas");
+    } else if (wanted->name != NULL) {
+        text_add(&text, "--all --role replica in the place of --member");
+    } else {
+        text_addf(&text, "--all --role %s", takes_any ? "any" : "replica");
+    }
+    (void)fprintf(
+        stderr,
+        "Hint: this string names one node, whose role changes in a switchover. For an application "
+        "use %s.\n",
+        ways);
 }
 
 /* --- The command. --- */
@@ -341,12 +440,32 @@ static void advise(const struct wanted *wanted, const struct route *route)
             "name that file with --sslrootcert.\n",
             stderr);
     }
-    if (wanted->via == NULL && !wanted->all && prompt_is_terminal()) {
-        (void)fputs(
-            "Hint: this string names one node, whose role changes in a switchover. For an "
-            "application use --via vip, --via pgbouncer or --all.\n",
-            stderr);
+}
+
+static bool knows_driver(const char *driver)
+{
+    if (text_equal(driver, "libpq") || text_equal(driver, "jdbc") || text_equal(driver, "node")) {
+        return true;
     }
+    (void)ctl_error(
+        "--driver takes libpq, jdbc or node, and not \"%s\". For psycopg and other drivers on "
+        "libpq, use --driver libpq",
+        driver);
+    return false;
+}
+
+static bool knows_via(const char *via)
+{
+    if (via == NULL || text_equal(via, "vip") || text_equal(via, "pgbouncer")) {
+        return true;
+    }
+    (void)ctl_error(
+        "--via takes vip or pgbouncer, and not \"%s\"%s", via,
+        text_equal_nocase(via, "haproxy")
+            ? ". The cluster does not know where HAProxy runs; give the application that machine "
+              "and port " HAPROXY_PRIMARY_PORT
+            : "");
+    return false;
 }
 
 static int check_options(const struct wanted *wanted)
@@ -363,6 +482,11 @@ static int check_options(const struct wanted *wanted)
     }
     if (via_vip && wanted->name != NULL) {
         return ctl_error("the floating address moves with the primary; leave out --member");
+    }
+    if (wanted->all && text_equal(wanted->driver, "node") && names_replica(wanted->role)) {
+        return ctl_error(
+            "node-postgres takes only one host; for the replicas use port " HAPROXY_REPLICAS_PORT
+            " of an HAProxy");
     }
     if (wanted->all && text_equal(wanted->driver, "node")) {
         return ctl_error("node-postgres takes only one host; use --via vip in the place of --all, "
@@ -389,6 +513,9 @@ static int print_string(struct ctl *ctl, const struct wanted *wanted, const stru
         return status;
     }
     advise(wanted, &route);
+    if (wanted->via == NULL && !wanted->all && prompt_is_terminal()) {
+        hint(ctl, wanted, cluster, route.member);
+    }
     (text_equal(wanted->driver, "libpq") ? add_keywords : add_url)(wanted, &route, &ctl->text);
     text_add(&ctl->text, "\n");
     return ctl_print(ctl);
@@ -416,11 +543,8 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count > 1 || !select_role(wanted.role) ||
-        !(text_equal(wanted.driver, "libpq") || text_equal(wanted.driver, "jdbc") ||
-          text_equal(wanted.driver, "node")) ||
-        !(wanted.via == NULL || text_equal(wanted.via, "vip") ||
-          text_equal(wanted.via, "pgbouncer"))) {
+    if (!call.ok || call.count > 1 || !select_role(wanted.role) || !knows_driver(wanted.driver) ||
+        !knows_via(wanted.via)) {
         return ctl_call_usage(&call, usage);
     }
     if (check_options(&wanted) != CTL_OK) {

@@ -57,7 +57,48 @@ def test_a_cluster_with_neither_gets_an_error_and_no_string(cluster):
 def test_options_that_contradict_it_are_refused(cluster):
     for more in (["--all"], ["--role", "replica"], ["--member", "n2"]):
         refused(cluster.ctl("dsn", "--via", "vip", *more), f"leave out {more[0]}")
-    assert cluster.ctl("dsn", "--via", "haproxy").returncode == 2
+    refused(cluster.ctl("dsn", "--all", "--driver", "node", "--role", "replica"), "port 5001")
+
+
+@pytest.mark.parametrize(("option", "value", "remedy"), [
+    ("--via", "haproxy", "that machine and port 5000"), ("--via", "VIP", "vip or pgbouncer"),
+    ("--via", "", "vip or pgbouncer"), ("--driver", "psycopg", "use --driver libpq")])
+def test_an_unknown_value_is_named_with_its_remedy(cluster, option, value, remedy):
+    result = cluster.ctl("dsn", option, value)
+    assert (result.returncode, result.stdout) == (2, "")
+    error = result.stderr.splitlines()[0]
+    assert error.startswith(f"Error: {option} ") and f'"{value}"' in error and remedy in error
+
+
+@pytest.mark.parametrize("driver", ["jdbc", "node"])
+def test_only_with_via_the_path_of_the_authority_is_plain(cluster, driver):
+    cluster.view["members"][0]["vip"] = "10.0.0.50"
+    for more, path, shown in ((["--via", "vip"], "/etc/ha/ca.crt", "/etc/ha/ca.crt"),
+                              (["--via", "vip"], "/a b&c+%#ä.crt", "/a%20b%26c%2b%25%23%c3%a4.crt"),
+                              ([], "/etc/ha/ca.crt", "%2fetc%2fha%2fca%2ecrt")):
+        string = well(cluster.ctl("dsn", "--driver", driver, "--sslrootcert", path, *more))
+        assert string.endswith(f"&sslrootcert={shown}\n")
+
+
+@pytest.mark.parametrize(("vip", "pgbouncers", "words", "advice"), [
+    (True, "n1", "", "--via vip, --via pgbouncer or --all"),
+    (True, "", "", "--via vip or --all"),
+    (False, "n1", "", "--via pgbouncer or --all"),
+    (False, "", "", "--all"),
+    (True, "", "--role primary", "--via vip or --all in the place of --role"),
+    (True, "", "--member n1", "--via vip or --all in the place of --member"),
+    (True, "n1", "--role replica", "--all --role replica"),
+    (True, "n1", "--role any", "--all --role any"),
+    (True, "n1", "--member n2", "--all --role replica in the place of --member"),
+    (True, "n1 n2 n3", "--driver node", "--via vip or --via pgbouncer"),
+    (True, "n1", "--driver node", "--via vip"),
+    (False, "n1 n2 n3", "--driver node", "port 5000 of an HAProxy"),
+    (True, "", "--driver node -r replica", "port 5001 of an HAProxy, which leads to the replicas")])
+def test_the_hint_names_only_what_fits(cluster, vip, pgbouncers, words, advice):
+    if vip:
+        cluster.view["members"][0]["vip"] = "10.0.0.50"
+    with_pgbouncers(cluster, *pgbouncers.split())
+    assert f"For an application use {advice}." in screen(cluster, "dsn", *words.split())
 
 
 def test_only_a_terminal_gets_a_hint_and_only_for_one_node(cluster):
