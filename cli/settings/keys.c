@@ -361,6 +361,17 @@ static enum status change_one(
     return STATUS_OK;
 }
 
+/* The daemon would only warn of a list in `site`, which older files may have for other programs. */
+static enum status check_shape(const struct node *change, struct err *err)
+{
+    const struct conf_key *key = find(change->key, strlen(change->key));
+
+    if (key != NULL && !conf_type_is_open(key->type) && change->kind == NODE_LIST) {
+        return ERR(err, INVALID, "%s: a list is not right; give one value", change->key);
+    }
+    return STATUS_OK;
+}
+
 enum status keys_change(
     struct tree *tree, struct node *root, const struct node *changes, struct err *err)
 {
@@ -371,7 +382,8 @@ enum status keys_change(
     }
     /* Only now, because one change may name the method whose section another one fills. */
     for (const struct node *at = changes->first; at != NULL; at = at->next) {
-        if (at->kind != NODE_NULL && check_key(root, at->key, err) != STATUS_OK) {
+        if (at->kind != NODE_NULL &&
+            (check_key(root, at->key, err) != STATUS_OK || check_shape(at, err) != STATUS_OK)) {
             return err->status;
         }
     }
