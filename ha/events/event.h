@@ -112,6 +112,7 @@ struct event_testimony {
     bool was_suspended;  /* PostgreSQL was frozen. */
     uint64_t earlier_ms; /* It could not serve for this long before the others learned of it. */
     uint64_t end_lsn;    /* Of its WAL; 0: not known. */
+    bool was_shut_down;  /* For a restart, PostgreSQL has ended with a shutdown checkpoint. */
     bool lost_nothing;   /* The WAL that only it had was read, and has no transaction. */
     bool has_other_wal;  /* Its WAL differs from the new primary's even before their fork. */
 };

@@ -54,6 +54,7 @@ static const struct field change_fields[] = {
     FIELD_BOOL("old.suspended", struct event_change, testimony.was_suspended),
     FIELD_UINT("old.earlier", struct event_change, testimony.earlier_ms),
     FIELD_UINT("old.end", struct event_change, testimony.end_lsn),
+    FIELD_BOOL("old.shutdown", struct event_change, testimony.was_shut_down),
     FIELD_BOOL("old.clean", struct event_change, testimony.lost_nothing),
     FIELD_BOOL("old.other", struct event_change, testimony.has_other_wal),
     FIELD_UINT("choice", struct event_change, choice.rank),

@@ -19,6 +19,7 @@ struct recorder_outage {
     bool saw_start;           /* It saw the primary serve. */
     bool saw_grant;           /* It saw the next one prepare, so it did not learn of it late. */
     bool has_stopped;         /* On the old primary: PostgreSQL has not served all the time. */
+    bool needed_recovery;     /* There too: its files were seen without a shutdown checkpoint. */
     uint64_t end_lsn;         /* The old primary has told that its WAL ends here; 0: it has not. */
     uint64_t obstacle_ms;     /* Since when there is a reason why no node takes over; 0: none. */
     char reason[HA_WHY_SIZE]; /* The present one, ... */

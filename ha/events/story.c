@@ -313,7 +313,7 @@ void story_add_unlogged(const struct event_change *change, struct text *out)
     }
     if (!text_equal(change->from, change->to) || change->restored_timeline != 0) {
         text_add(out, ". Unlogged tables, if you have any, were emptied");
-    } else if (story_cause(change) != EVENT_CAUSE_RESTART) {
+    } else if (story_cause(change) != EVENT_CAUSE_RESTART || !change->testimony.was_shut_down) {
         text_add(out, ". Unlogged tables, if you have any, may have been emptied");
     }
 }

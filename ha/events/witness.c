@@ -241,6 +241,24 @@ static void testify_unfit(struct recorder *recorder, const struct ha *ha)
     sign(own, ha);
 }
 
+/* A fast stop that takes too long becomes an immediate one, so only the control file tells. A clean
+ * one counts only if no recovery came before it. */
+static void testify_shutdown(struct recorder *recorder, const struct ha *ha)
+{
+    struct event_change *open = &recorder->store.open;
+    bool is_clean;
+
+    if (ha->facts.run != PG_RUN_STOPPED || !ha->facts.was_primary) {
+        return;
+    }
+    recorder->outage.needed_recovery |= !ha->facts.shut_down_cleanly;
+    is_clean = open->outage.cause == EVENT_CAUSE_RESTART && !recorder->outage.needed_recovery;
+    if (is_clean != open->testimony.was_shut_down) {
+        open->testimony.was_shut_down = is_clean;
+        sign(&open->testimony, ha);
+    }
+}
+
 static void testify(struct recorder *recorder, const struct ha *ha, const struct ha_status *status)
 {
     struct event_change *open = &recorder->store.open;
@@ -269,6 +287,7 @@ static void testify(struct recorder *recorder, const struct ha *ha, const struct
         own->was_suspended = own->was_suspended || is_suspended;
         sign(own, ha);
     }
+    testify_shutdown(recorder, ha);
     if (ha->facts.run != PG_RUN_UP || ha->facts.unfit != PG_FIT || is_suspended) {
         recorder->outage.has_stopped = true;
     }

@@ -369,6 +369,28 @@ static void test_nobody_stays_the_primary_while_it_is_down(void **state)
     assert_non_null(strstr(tell_title(), "All nodes were shut down"));
 }
 
+static bool names_unlogged_tables_after_restart(uint64_t request_id)
+{
+    char sentence[STORY_TEXT_SIZE];
+    struct text text;
+
+    lab_local(lab, old, HA_LOCAL_RESTART, request_id);
+    run(5 * TTL_MS);
+    assert_int_equal(story_cause(newest()), EVENT_CAUSE_RESTART);
+    assert_string_equal(newest()->from, newest()->to);
+    text_init(&text, sentence, sizeof sentence);
+    story_add_unlogged(newest(), &text);
+    return strstr(sentence, "Unlogged tables") != NULL;
+}
+
+static void test_only_a_clean_restart_keeps_unlogged_tables(void **state)
+{
+    (void)state;
+    assert_false(names_unlogged_tables_after_restart(7));
+    lab_node(lab, old)->pg.fails_to_stop = true;
+    assert_true(names_unlogged_tables_after_restart(8));
+}
+
 static void test_writes_do_not_stop_when_a_primary_begins_to_refuse_logins(void **state)
 {
     struct lab_node *node = lab_node(lab, old);
@@ -587,6 +609,7 @@ int main(void)
         cmocka_unit_test_setup(test_an_outage_keeps_the_obstacle_that_lasted_longest, set_up),
         cmocka_unit_test_setup(test_a_power_cut_of_all_nodes_has_two_bounds, set_up),
         cmocka_unit_test_setup(test_nobody_stays_the_primary_while_it_is_down, set_up),
+        cmocka_unit_test_setup(test_only_a_clean_restart_keeps_unlogged_tables, set_up),
         cmocka_unit_test_setup(
             test_writes_do_not_stop_when_a_primary_begins_to_refuse_logins, set_up),
         cmocka_unit_test_setup(
