@@ -438,10 +438,14 @@ static void put_altered(json_t *item, const char *list)
     put(item, "alter_system", names);
 }
 
-/* An older primary tells nothing, and gets no such field. */
-static void put_long_work(json_t *item, const struct ha_member_view *member)
+/* An older primary tells nothing, and gets no such field. Only its own node knows how old the look
+ * is, and its status may still have the look before. */
+static void put_long_work(
+    json_t *item, const struct show *show, const struct ha_member_view *member)
 {
-    const struct pg_long_work *told = &member->status.clients.long_work;
+    const struct pg_clients *own = &show->view->facts->clients;
+    const struct pg_long_work *told =
+        member->self ? &own->long_work : &member->status.clients.long_work;
     const bool is_known = member->fresh && told->state == PG_LONG_WORK_KNOWN;
     json_t *work;
 
@@ -454,6 +458,9 @@ static void put_long_work(json_t *item, const struct ha_member_view *member)
         put_number(work, "count", told->count);
         put_number(work, "index_builds", told->index_count);
         put_text(work, "text", told->text);
+    }
+    if (is_known && member->self) {
+        put_number(work, "look_age_ms", time_since(show->view->now_ms, own->long_work_ms));
     }
     put(item, "long_work", work);
 }
@@ -500,7 +507,7 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
         status->clients.vip_here[0] != '\0') {
         put_text(item, "vip", status->clients.vip_here);
     }
-    put_long_work(item, member);
+    put_long_work(item, show, member);
     put_if(item, "no_synchronous_replica", member->waits_for_none);
     put_last_suspension(item, show, status);
     if (!member->leader && !member->candidate) {

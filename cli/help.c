@@ -10,6 +10,10 @@
 #define ONLY_READS   "None. It only reads."
 
 /* clang-format off */
+#define DEFER_ABOUT \
+    "--defer waits for a concurrent index build of any age on the primary. Other work, such as a " \
+    "migration, counts only after it has run for a minute, so a younger one is ended."
+
 static const struct help {
     const char *command;
     const char *about;
@@ -124,7 +128,7 @@ static const struct help {
     {"switchover",
      "Makes a replica the primary while the cluster is healthy, for example before maintenance. "
      "The old primary becomes a replica, and no commit is lost. Ctrl-C calls it off while it is "
-     "still being prepared.",
+     "still being prepared. " DEFER_ABOUT,
      {"switchover --candidate n2"},
      "All sessions on the old primary end, their open transactions are rolled back, and writes "
      "stop for a moment. Unlogged tables are empty afterwards."},
@@ -137,7 +141,7 @@ static const struct help {
      "two primaries."},
     {"restart",
      "Restarts PostgreSQL, for example for a new parameter or minor version. Without MEMBER it "
-     "restarts the replicas in turn and the primary last, and stops at the first failure.",
+     "restarts the replicas in turn and the primary last, and stops at the first failure. " DEFER_ABOUT,
      {"restart ha n3", "restart ha --pending --switchover"},
      "All sessions on a restarted member end. Nobody can write while the primary restarts; "
      "--switchover shortens that time."},
@@ -197,7 +201,7 @@ static const struct help {
     {"ok-to-stop",
      "Ends with status 0 if this node, or the named member, may stop now: the others keep a "
      "majority and a primary, commits go on, no replica is missed for a second copy of them, and the archive gets no gap. Otherwise it says why "
-     "not, and ends with 1.",
+     "not, and ends with 1. " DEFER_ABOUT,
      {"ok-to-stop", "ok-to-stop --wait --timeout 120"},
      "None. But it reserves nothing, so ask for one node at a time."},
     {"flush",

@@ -2,12 +2,17 @@
 
 #include <stdio.h>
 
+#include "base/clock_sys.h"
+#include "base/time.h"
 #include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/output/visible.h"
 #include "conf/value.h"
 
-#define SENTENCE_SIZE 4096
+#define SENTENCE_SIZE    4096
+#define NEW_LOOK_MS      15000 /* The daemon looks every two seconds. */
+#define NEW_LOOK_POLL_MS 200
+#define ANSWER_AGE_MS    100 /* The daemon gives the same answer again for half as long. */
 
 bool long_work_parse(struct long_work_defer *defer, const char *scheduled)
 {
@@ -19,7 +24,9 @@ bool long_work_parse(struct long_work_defer *defer, const char *scheduled)
         return false;
     }
     if (defer->typed != NULL && (!value_seconds(defer->typed, &limit_ms) || limit_ms < 0)) {
-        (void)ctl_error("--defer %s: give a number of seconds, or a time such as 2h", defer->typed);
+        (void)ctl_error(
+            "--defer %s: give a number of seconds, or a time with the unit s, min or h, such as 2h",
+            defer->typed);
         return false;
     }
     defer->limit_ms = (uint64_t)limit_ms;
@@ -63,20 +70,11 @@ void long_work_warn(const struct node *member, bool tells_doubt)
     }
 }
 
-enum long_work_answer long_work_ask(struct ctl *ctl, const struct node *member, struct text *why)
+static enum long_work_answer judge(const struct node *member, struct text *why)
 {
     const char *name = member_field(member, "name");
     const struct node *work;
-    struct node *own = NULL;
-    struct err err;
 
-    if (member_has_role(member, "primary") && tree_child(member, "long_work") == NULL) {
-        if (ctl_get_from(ctl, member, "/cluster", &own, &err) != STATUS_OK) {
-            text_addf(why, "%s cannot be asked for its long work: %s", name, err.text);
-            return LONG_WORK_RUNS;
-        }
-        member = member_find(own, name);
-    }
     if (!member_has_role(member, "primary")) {
         return LONG_WORK_NONE;
     }
@@ -95,6 +93,63 @@ enum long_work_answer long_work_ask(struct ctl *ctl, const struct node *member, 
     }
     add_running(member, why);
     return LONG_WORK_RUNS;
+}
+
+/* Work may have begun since the last look of the daemon, so this waits for its next one. */
+static enum long_work_answer ask_primary(
+    struct ctl *ctl, const struct node *primary, struct text *why)
+{
+    const char *name = member_field(primary, "name");
+    struct await await = await_begin(ctl, NEW_LOOK_MS, NEW_LOOK_POLL_MS);
+
+    do {
+        const uint64_t waited_ms = time_since(clock_boot_ms(), await.since_ms);
+        enum long_work_answer answer;
+        const struct node *member;
+        const struct node *work;
+        struct node *own = NULL;
+        struct err err;
+
+        if (ctl_get_from(ctl, primary, "/cluster", &own, &err) != STATUS_OK) {
+            text_addf(why, "%s cannot be asked for its long work: %s", name, err.text);
+            return LONG_WORK_RUNS;
+        }
+        member = member_find(own, name);
+        answer = judge(member, why);
+        if (answer != LONG_WORK_NONE || !member_has_role(member, "primary")) {
+            return answer;
+        }
+        work = tree_child(member, "long_work");
+        if (tree_child(work, "look_age_ms") != NULL &&
+            time_add(member_number(work, "look_age_ms"), ANSWER_AGE_MS) <= waited_ms) {
+            return LONG_WORK_NONE;
+        }
+    } while (await_more(&await));
+    text_addf(
+        why,
+        "it is not known whether long work runs on %s, because its daemon has not looked at the "
+        "sessions again",
+        name);
+    return LONG_WORK_RUNS;
+}
+
+enum long_work_answer long_work_ask(struct ctl *ctl, const struct node *member, struct text *why)
+{
+    if (!member_has_role(member, "primary")) {
+        return LONG_WORK_NONE;
+    }
+    if (tree_child(member, "long_work") != NULL && judge(member, why) == LONG_WORK_RUNS) {
+        return LONG_WORK_RUNS;
+    }
+    return ask_primary(ctl, member, why);
+}
+
+void long_work_add_timeout(const struct long_work_defer *defer, const char *why, struct text *out)
+{
+    text_addf(
+        out,
+        "the time of --defer %s is over: %s; give more time, or leave out --defer to end that work",
+        defer->typed, why);
 }
 
 static enum long_work_answer look(struct ctl *ctl, const char *name, char why[SENTENCE_SIZE])
@@ -121,6 +176,8 @@ int long_work_await(struct ctl *ctl, const char *name, const struct long_work_de
     struct await await = await_begin(ctl, defer->limit_ms, LONG_WORK_POLL_MS);
     char why[SENTENCE_SIZE];
     enum long_work_answer answer = defer->typed == NULL ? LONG_WORK_NONE : look(ctl, name, why);
+    char refusal[SENTENCE_SIZE];
+    struct text text;
 
     if (answer == LONG_WORK_RUNS && defer->limit_ms > 0) {
         (void)printf("Waiting: %s.\n", why);
@@ -136,8 +193,7 @@ int long_work_await(struct ctl *ctl, const char *name, const struct long_work_de
     if (answer == LONG_WORK_UNTOLD || await.is_interrupted) {
         return ctl_error("%s was not stopped: %s", name, why);
     }
-    return ctl_error(
-        "%s was not stopped, because the time of --defer %s is over: %s; give more time, or leave "
-        "out --defer to end that work",
-        name, defer->typed, why);
+    text_init(&text, refusal, sizeof refusal);
+    long_work_add_timeout(defer, why, &text);
+    return ctl_error("%s was not stopped, because %s", name, refusal);
 }

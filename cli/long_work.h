@@ -9,7 +9,7 @@
 
 #define LONG_WORK_POLL_MS 500
 #define LONG_WORK_PURPOSE \
-    "wait up to this long for index builds and migrations on the primary, or fail"
+    "wait up to this long for index builds, and for other work that is a minute old, or fail"
 
 /* The option --defer. */
 struct long_work_defer {
@@ -32,8 +32,12 @@ MUST_CHECK bool long_work_parse(struct long_work_defer *defer, const char *sched
 void long_work_warn(const struct node *member, bool tells_doubt);
 
 /* Judges this member of GET /cluster, and adds the reason to `why` unless the answer is NONE. An
- * older daemon does not pass on what the primary tells, so this may ask the primary itself. */
+ * older daemon does not pass on what the primary tells, so this may ask the primary itself. A
+ * primary has NONE only by a look at its sessions that began after this call. That is slow. */
 enum long_work_answer long_work_ask(struct ctl *ctl, const struct node *member, struct text *why);
+
+/* Adds that the time of --defer is over, what still runs, and what helps. */
+void long_work_add_timeout(const struct long_work_defer *defer, const char *why, struct text *out);
 
 /* Waits until the member with this name has no long work, and returns an exit status. If the time
  * runs out, it prints the error. Without --defer it asks nothing. */

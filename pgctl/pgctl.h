@@ -213,6 +213,7 @@ struct pg_clients {
     int64_t reload_wall_ms; /* When the server last read its settings and its certificate. */
     uint64_t crash_ms[PG_CRASH_LOOP]; /* When backends last crashed, the newest first; 0: never. */
     struct pg_long_work long_work;
+    uint64_t long_work_ms; /* That look at the sessions began no earlier. No status carries it. */
 };
 
 /* What the guard says about a suspension of the primary; see ha/member/suspension.h. */

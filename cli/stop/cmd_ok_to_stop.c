@@ -61,7 +61,19 @@ static void ask(struct ctl *ctl, const char *name, bool defers, struct answer *a
         answer->stop = work == LONG_WORK_RUNS ? STOP_NOT_NOW : STOP_NEVER;
         answer->is_deferred = true;
         text_copy_short(answer->why, sizeof answer->why, why);
+    } else if (member_has_role(answer->member, "primary")) {
+        ask_cluster(ctl, name, answer); /* That has taken seconds. */
     }
+}
+
+static void tell_timeout(const struct long_work_defer *defer, struct answer *answer)
+{
+    char why[WHY_SIZE];
+    struct text text;
+
+    text_copy_short(why, sizeof why, answer->why);
+    text_init(&text, answer->why, sizeof answer->why);
+    long_work_add_timeout(defer, why, &text);
 }
 
 /* The time of --wait counts anew after long work, so a short trouble does not end a long wait. */
@@ -70,16 +82,27 @@ static int await_yes(
 {
     struct await for_cluster = await_begin(ctl, limit_ms, POLL_MS);
     struct await for_work = await_begin(ctl, defer->limit_ms, LONG_WORK_POLL_MS);
+    bool has_told = false;
     struct answer answer;
 
     ask(ctl, name, defer->typed != NULL, &answer);
-    while (answer.stop == STOP_NOT_NOW &&
-           await_more(answer.is_deferred ? &for_work : &for_cluster)) {
+    while (answer.stop == STOP_NOT_NOW) {
+        if (answer.is_deferred && defer->limit_ms > 0 && !has_told) {
+            (void)printf("Waiting: %s.\n", answer.why);
+            (void)fflush(stdout); /* Only the progress is late if this fails. */
+            has_told = true;
+        }
+        if (!await_more(answer.is_deferred ? &for_work : &for_cluster)) {
+            break;
+        }
         if (answer.is_deferred) {
             await_extend(&for_cluster);
         }
         await_tell(&for_cluster, "Waiting: %s.", answer.why);
         ask(ctl, name, defer->typed != NULL, &answer);
+    }
+    if (answer.stop == STOP_NOT_NOW && answer.is_deferred && !for_work.is_interrupted) {
+        tell_timeout(defer, &answer);
     }
     text_flatten(answer.why);
     if (answer.stop != STOP_OK) {
@@ -110,8 +133,15 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
     if (!call.ok || call.count > 1) {
         return ctl_call_usage(&call, "ok-to-stop [OPTION]... [MEMBER]");
     }
-    if (timeout != NULL && (!waits || !value_seconds(timeout, &limit_ms) || limit_ms <= 0)) {
-        (void)ctl_error("--timeout %s: give a number of seconds above 0, and --wait", timeout);
+    if (timeout != NULL && !waits) {
+        (void)ctl_error("--timeout says how long --wait asks; add --wait, or leave out --timeout");
+        return CTL_USAGE;
+    }
+    if (timeout != NULL && (!value_seconds(timeout, &limit_ms) || limit_ms <= 0)) {
+        (void)ctl_error(
+            "--timeout %s: give a number of seconds above 0, or a time with the unit s, min or h, "
+            "such as 5min",
+            timeout);
         return CTL_USAGE;
     }
     if (!long_work_parse(&defer, NULL)) {

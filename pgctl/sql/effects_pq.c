@@ -125,7 +125,7 @@ static const char rows[] =
 /*
  * Long work is a client's statement that has run for a minute, or a transaction of that age that
  * has written and still sends statements, as a migration does. An index that is built CONCURRENTLY
- * counts after a second, because its damage does not depend on its age. Its progress has the
+ * counts at once, because its damage does not depend on its age. Its progress has the
  * command 2 or 4, and its transactions are younger than its statement.
  *
  * Autovacuum, replication and pg_basebackup are no client backends. Other backups are known by
@@ -138,15 +138,15 @@ static const char jobs[] =
     " 1000)::pg_catalog.int8, pg_catalog.count(*) OVER (),"
     " pg_catalog.count(*) FILTER (WHERE kind OPERATOR(pg_catalog.<) 2) OVER (), 0, 0"
     " FROM (SELECT p.pid, p.datid, usesysid, pg_catalog.now() OPERATOR(pg_catalog.-)"
-    " least(query_start, xact_start) AS lasted,"
+    " least(query_start, xact_start, pg_catalog.now()) AS lasted,"
     " CASE WHEN param1 OPERATOR(pg_catalog.=) 2 THEN 0 WHEN param1 OPERATOR(pg_catalog.=) 4 THEN 1"
     " WHEN backend_xid IS NOT NULL THEN 2 ELSE 3 END AS kind"
     " FROM process p LEFT JOIN pg_catalog.pg_stat_get_progress_info('CREATE INDEX') b"
     " ON b.pid OPERATOR(pg_catalog.=) p.pid"
     " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'"
     " AND CASE WHEN state OPERATOR(pg_catalog.=) 'active' THEN backend_xid IS NOT NULL"
-    " OR ((pg_catalog.now() OPERATOR(pg_catalog.-) query_start) OPERATOR(pg_catalog.>=)"
-    " CASE WHEN param1 IS NULL THEN '1 min' ELSE '1 s' END::pg_catalog.interval"
+    " OR ((param1 IS NOT NULL OR (pg_catalog.now() OPERATOR(pg_catalog.-) query_start)"
+    " OPERATOR(pg_catalog.>=) '1 min'::pg_catalog.interval)"
     " AND coalesce(wait_event, '') OPERATOR(pg_catalog.<>) ALL"
     " ('{advisory,BackupWaitWalArchive}'::pg_catalog.text[]))"
     " ELSE backend_xid IS NOT NULL AND (pg_catalog.now() OPERATOR(pg_catalog.-) state_change)"
@@ -155,8 +155,8 @@ static const char jobs[] =
     " AND application_name OPERATOR(pg_catalog.<>) ALL"
     " ('{pgbaton,pg_dump,pg_dumpall,barman_backup}'::pg_catalog.text[])) AS job"
     " JOIN pg_catalog.pg_database d ON d.oid OPERATOR(pg_catalog.=) datid"
-    " WHERE lasted OPERATOR(pg_catalog.>=)"
-    " CASE WHEN kind OPERATOR(pg_catalog.<) 2 THEN '1 s' ELSE '1 min' END::pg_catalog.interval"
+    " WHERE kind OPERATOR(pg_catalog.<) 2"
+    " OR lasted OPERATOR(pg_catalog.>=) '1 min'::pg_catalog.interval"
     " ORDER BY kind, lasted DESC LIMIT 4)";
 
 /* The numbers are those of enum change_kind. A row that was altered has a new xmin. */

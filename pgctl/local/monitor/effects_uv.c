@@ -60,8 +60,9 @@ LOCAL_STATE(effects);
 
 /* --- Long work. --- */
 
-/* NULL: it is not known. A server in recovery has none, because its clients cannot write. */
-static void tell_work(struct local *local, const struct sample_work *work)
+/* NULL: it is not known. A server in recovery has none, because its clients cannot write. The look
+ * has begun at `began_ms` or later. */
+static void tell_work(struct local *local, const struct sample_work *work, uint64_t began_ms)
 {
     struct pg_long_work told = {.state = work != NULL ? PG_LONG_WORK_KNOWN : PG_LONG_WORK_UNKNOWN};
 
@@ -71,7 +72,9 @@ static void tell_work(struct local *local, const struct sample_work *work)
         long_work_describe(work, told.text, sizeof told.text);
     }
     local->effects->work_ms = work != NULL ? clock_boot_ms() : 0;
-    if (memcmp(&told, &local->facts.clients.long_work, sizeof told) != 0) {
+    if (began_ms != local->facts.clients.long_work_ms ||
+        memcmp(&told, &local->facts.clients.long_work, sizeof told) != 0) {
+        local->facts.clients.long_work_ms = began_ms;
         local->facts.clients.long_work = told;
         local_flush(local);
     }
@@ -80,6 +83,7 @@ static void tell_work(struct local *local, const struct sample_work *work)
 static void on_work(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
+    const uint64_t asked_ms = local->effects->asked_ms;
 
     local->effects->asked_ms = 0;
     if (result->failure != SQL_FAILURE_NONE) {
@@ -87,18 +91,19 @@ static void on_work(void *owner, const struct sql_result *result)
         return;
     }
     effects_pq_read_work(result, &local->effects->sample.work);
-    tell_work(local, &local->effects->sample.work);
+    tell_work(local, &local->effects->sample.work, asked_ms);
 }
 
 static void ask_work(struct local *local)
 {
+    const uint64_t now_ms = clock_boot_ms();
     char query[EFFECTS_PQ_QUERY_SIZE];
     struct text text;
 
     text_init(&text, query, sizeof query);
     effects_pq_work_query(&text);
     ASSERT(!text_overflowed(&text));
-    local->effects->asked_ms = watch_ask(local, query, on_work) ? clock_boot_ms() : 0;
+    local->effects->asked_ms = watch_ask(local, query, on_work) ? now_ms : 0;
 }
 
 /* --- The verdict. --- */
@@ -145,7 +150,6 @@ static void judge(struct local *local)
     uint32_t count;
     bool lacks_writes;
 
-    tell_work(local, &effects->sample.work);
     effects->sample.now_ms = clock_boot_ms();
     effects->sample.is_primary = !local->facts.in_recovery;
     effects->sample.log.is_read = can_count(effects);
@@ -213,6 +217,7 @@ static void on_sample(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
     struct effects *effects = local->effects;
+    const uint64_t asked_ms = effects->asked_ms;
 
     effects->asked_ms = 0;
     if (result->failure != SQL_FAILURE_NONE) {
@@ -225,6 +230,7 @@ static void on_sample(void *owner, const struct sql_result *result)
         return;
     }
     effects_pq_read_sample(&effects->memory, result, &effects->sample);
+    tell_work(local, &effects->sample.work, asked_ms);
     judge(local);
 }
 
@@ -251,6 +257,8 @@ static void ask_sample(struct local *local)
 
     if (is_idle(local)) {
         effects->sample.aborted = 0;
+        /* Here the last status query is the look, and only the time of its answer is known. */
+        tell_work(local, &effects->sample.work, time_since(local->query_ms, LOCAL_TICK_MS));
         judge(local);
         return;
     }
@@ -355,7 +363,7 @@ void effects_tick(struct local *local)
         effects->sample.log.count = 0;
     }
     if (effects->work_ms == 0 || time_has_lasted(effects->work_ms, WORK_STALE_MS, now_ms)) {
-        tell_work(local, NULL);
+        tell_work(local, NULL, 0);
     }
     if (effects->is_reading || time_since(now_ms, effects->read_ms) < SAMPLE_EVERY_MS - EARLY_MS ||
         (effects->asked_ms != 0 && time_since(now_ms, effects->asked_ms) < LOST_MS)) {

@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import contextlib
+import os
 import re
+import signal
 import subprocess
 
 import psycopg2
@@ -77,6 +79,11 @@ def test_a_wrong_defer_is_refused(lab):
         assert done.returncode == 2 and "--defer" in done.stderr, words
 
 
+def test_the_help_says_when_work_counts(lab):
+    for command in ("switchover", "restart", "ok-to-stop"):
+        assert "has run for a minute" in " ".join(lab.ctl(command, "--help").stdout.split())
+
+
 @pytest.mark.parametrize("primary, words", [
     ({}, "pgbaton before 0.7.0 does not tell"),
     ({"long_work": {"known": False}}, "no recent look"),
@@ -111,6 +118,8 @@ def test_an_index_build_is_named_and_why_tells_that_it_was_ended(lab):
                       f"ok-to-stop --wait {primary}"):
             done = lab.ctl(*words.split(), "--defer", "0.5", on=replica, check=False)
             assert done.returncode == 1 and re.search(BUILD, done.stdout + done.stderr), done
+            assert "Waiting: long work" in done.stdout, done
+            assert re.search("--defer 0.5 is over: .*give more time", done.stdout + done.stderr)
         assert lab.epoch() == epoch and not build.done()
         assert SECRET not in str(lab.rest(replica, "/cluster"))
 
@@ -120,6 +129,17 @@ def test_an_index_build_is_named_and_why_tells_that_it_was_ended(lab):
         said = wait_for_story(lab, name, f"Ended: +{BUILD}.*Repair: .*stays invalid")
         assert SECRET not in said
     assert lab.sql(None, re.search("`(SELECT .*)`", said)[1]) == [("by_number",)]
+
+
+def test_defer_sees_an_index_build_that_has_just_begun(lab):
+    replica = lab.replicas()[0]
+    with Sessions(lab) as sessions:
+        wait_for_count(lab, 0)
+        _, build = sessions.build_index()
+        lab.wait_for(lambda: lab.sql(sessions.primary, INVALID), "the begin of the build")
+        done = lab.ctl("switchover", "--force", "--defer", "0", on=replica, check=False)
+        assert done.returncode == 1 and re.search(BUILD, done.stderr), done
+        assert not build.done()
 
 
 def test_a_deferred_switchover_lets_the_index_be_built(lab):
@@ -150,6 +170,17 @@ def test_why_says_when_unlogged_tables_were_emptied(lab):
     lab.ctl("switchover", "--force")
     wait_for_story(lab, primary, r"Lost: +nothing[^\n]*Unlogged tables, if you have any, were emp")
     assert lab.sql(lab.wait_for_another_primary(primary), "TABLE cache") == []
+
+
+def test_why_names_unlogged_tables_after_a_restart_that_needed_force(lab):
+    lab.wait_until_healthy()
+    with Sessions(lab) as sessions:
+        primary = sessions.primary
+        lab.sql(primary, "CREATE UNLOGGED TABLE visits AS SELECT 1")
+        os.kill(sessions.open().connection.get_backend_pid(), signal.SIGSTOP)
+        lab.ctl("restart", "demo", primary, "--force")
+    wait_for_story(lab, primary, r"restarted.*Lost: +nothing[^\n]*Unlogged[^\n]*may have been emp")
+    assert lab.sql(primary, "TABLE visits") == []
 
 
 @pytest.mark.long

@@ -21,8 +21,10 @@ def test_each_node_of_a_healthy_cluster_may_stop(lab):
 def test_wrong_input_does_not_wait(lab):
     done = lab.ctl("ok-to-stop", "--wait", "n9", check=False)
     assert done.returncode == 1 and "no such member" in done.stdout
-    for words in ("--timeout 5", "--wait --timeout soon", "--wait --timeout 0", "n1 n2"):
-        assert lab.ctl("ok-to-stop", *words.split(), check=False).returncode == 2
+    for words, remedy in (("--timeout 5", "add --wait"), ("--wait --timeout 1m", "such as 5min"),
+                          ("--wait --timeout 0", "above 0"), ("n1 n2", "[MEMBER]")):
+        done = lab.ctl("ok-to-stop", *words.split(), check=False)
+        assert done.returncode == 2 and remedy in done.stderr, done
 
 
 def test_no_second_node_may_stop_until_the_first_one_is_back(lab):
