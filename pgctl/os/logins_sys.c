@@ -12,10 +12,13 @@
 #define ARRIVAL_MS    40 /* A connection that was made before the wait has its process by then. */
 #define CALM_MS       20 /* A driver sends its first statements in this time. */
 
+/* A process stays in this list. The kernel's list of children may skip one while another ends, and
+ * a title says nothing for a moment while it changes. */
 struct watched {
     pid_t pids[NEWEST];
     uint32_t count;
-    bool some_work; /* One of them runs, or waits for a processor or a disk. */
+    uint32_t under_way; /* At the last look. */
+    bool some_work;     /* One of those runs, or waits for a processor or a disk. */
 };
 
 /* Until it has read the client's first packet, a child has the title of the postmaster. So that
@@ -30,29 +33,36 @@ bool logins_title_is_under_way(const char *title)
             text_ends_with(title, " startup"));
 }
 
+static bool is_under_way(pid_t pid)
+{
+    char title[PROC_TITLE_SIZE];
+
+    return proc_read_title(pid, title) && logins_title_is_under_way(title);
+}
+
 static void watch_if_under_way(void *context, pid_t pid)
 {
     struct watched *watched = context;
-    char title[PROC_TITLE_SIZE];
 
-    if (proc_read_title(pid, title) && logins_title_is_under_way(title)) {
+    for (uint32_t i = 0; i < watched->count; i++) {
+        if (watched->pids[i] == pid) {
+            return;
+        }
+    }
+    if (watched->count < NEWEST && is_under_way(pid)) {
         watched->pids[watched->count++] = pid;
-        watched->some_work = watched->some_work || !proc_is_asleep(pid);
     }
 }
 
-static void look(pid_t postmaster, bool takes_new_ones, struct watched *watched)
+static void look(struct watched *watched)
 {
-    const struct watched before = *watched;
-
-    watched->count = 0;
+    watched->under_way = 0;
     watched->some_work = false;
-    if (takes_new_ones) {
-        proc_each_newest(postmaster, NEWEST, watch_if_under_way, watched);
-        return;
-    }
-    for (uint32_t i = 0; i < before.count; i++) {
-        watch_if_under_way(watched, before.pids[i]);
+    for (uint32_t i = 0; i < watched->count; i++) {
+        if (is_under_way(watched->pids[i])) {
+            watched->under_way++;
+            watched->some_work = watched->some_work || !proc_is_asleep(watched->pids[i]);
+        }
     }
 }
 
@@ -60,18 +70,27 @@ void logins_await(pid_t postmaster, uint64_t idle_ms, uint64_t most_ms)
 {
     const uint64_t began_ms = clock_boot_ms();
     struct watched watched = {.count = 0};
+    uint64_t accepted_ms = 0; /* When the postmaster was first seen with nothing left to accept. */
     uint64_t busy_ms = began_ms;
     uint64_t moved_ms = began_ms;
+    bool takes_new_ones = true;
 
     for (;;) {
         const uint64_t now_ms = clock_boot_ms();
-        const uint32_t count_before = watched.count;
+        const uint32_t before = watched.under_way;
 
         /* They were under way until some time after the last look. */
-        busy_ms = count_before > 0 ? now_ms : busy_ms;
-        look(postmaster, time_since(now_ms, began_ms) < ARRIVAL_MS, &watched);
-        moved_ms = watched.some_work || watched.count != count_before ? now_ms : moved_ms;
-        if ((watched.count == 0 && time_since(now_ms, busy_ms) >= CALM_MS) ||
+        busy_ms = before > 0 || accepted_ms == 0 ? now_ms : busy_ms;
+        if (accepted_ms == 0 && proc_is_asleep(postmaster)) {
+            accepted_ms = now_ms;
+        }
+        if (takes_new_ones) {
+            proc_each_newest(postmaster, NEWEST, watch_if_under_way, &watched);
+            takes_new_ones = accepted_ms == 0 || time_since(now_ms, accepted_ms) < ARRIVAL_MS;
+        }
+        look(&watched);
+        moved_ms = watched.some_work || watched.under_way != before ? now_ms : moved_ms;
+        if ((watched.under_way == 0 && time_since(now_ms, busy_ms) >= CALM_MS) ||
             time_since(now_ms, moved_ms) >= idle_ms || time_since(now_ms, began_ms) >= most_ms) {
             return;
         }

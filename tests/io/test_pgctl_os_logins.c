@@ -19,13 +19,10 @@ static void test_a_title_tells_whether_the_login_is_under_way(void **state)
     assert_false(logins_title_is_under_way("")); /* It has ended. */
 }
 
-/* This process plays the postmaster. Its child has no title of PostgreSQL yet. Returns how long the
- * wait for that child has taken. */
-static uint64_t await_child(bool works, uint64_t idle_ms, uint64_t most_ms)
+static pid_t start_child(bool works)
 {
     const uint64_t began_ms = clock_boot_ms();
     const pid_t child = fork();
-    uint64_t waited_ms;
 
     while (child == 0) {
         if (clock_boot_ms() - began_ms > CHILD_MS) {
@@ -36,33 +33,50 @@ static uint64_t await_child(bool works, uint64_t idle_ms, uint64_t most_ms)
         }
     }
     assert_true(child > 0);
-    logins_await(getpid(), idle_ms, most_ms);
+    return child;
+}
+
+/* Returns how long the wait has taken. `child` outlives it, and is then ended. */
+static uint64_t await(pid_t postmaster, pid_t child, uint64_t idle_ms, uint64_t most_ms)
+{
+    const uint64_t began_ms = clock_boot_ms();
+    uint64_t waited_ms;
+
+    logins_await(postmaster, idle_ms, most_ms);
     waited_ms = clock_boot_ms() - began_ms;
-    assert_int_equal(waitpid(child, NULL, WNOHANG), 0); /* Its login has not ended. */
+    assert_int_equal(waitpid(child, NULL, WNOHANG), 0);
     assert_int_equal(kill(child, SIGKILL), 0);
     assert_int_equal(waitpid(child, NULL, 0), child);
     return waited_ms;
 }
 
+/* In these two tests this process plays the postmaster. Its child has no title of PostgreSQL. */
 static void test_the_wait_for_a_login_that_hangs_is_bounded(void **state)
 {
     (void)state;
-    assert_true(await_child(false, 100, UINT64_MAX) >= 100);
+    assert_true(await(getpid(), start_child(false), 100, UINT64_MAX) >= 100);
 }
 
 static void test_a_login_that_works_gets_the_longer_time(void **state)
 {
     (void)state;
-    assert_true(await_child(true, 100, 500) >= 500);
+    assert_true(await(getpid(), start_child(true), 100, 500) >= 500);
 }
 
 static void test_without_a_login_the_wait_ends_by_itself(void **state)
 {
-    const uint64_t began_ms = clock_boot_ms();
+    const pid_t postmaster = start_child(false);
 
     (void)state;
-    logins_await(getpid(), CHILD_MS, CHILD_MS);
-    assert_true(clock_boot_ms() - began_ms < CHILD_MS);
+    assert_true(await(postmaster, postmaster, CHILD_MS, CHILD_MS) < CHILD_MS);
+}
+
+static void test_a_busy_postmaster_may_still_have_connections_to_accept(void **state)
+{
+    const pid_t postmaster = start_child(true);
+
+    (void)state;
+    assert_true(await(postmaster, postmaster, 300, UINT64_MAX) >= 300);
 }
 
 int main(void)
@@ -72,6 +86,7 @@ int main(void)
         cmocka_unit_test(test_the_wait_for_a_login_that_hangs_is_bounded),
         cmocka_unit_test(test_a_login_that_works_gets_the_longer_time),
         cmocka_unit_test(test_without_a_login_the_wait_ends_by_itself),
+        cmocka_unit_test(test_a_busy_postmaster_may_still_have_connections_to_accept),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
