@@ -94,13 +94,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.reply(503, {"error": str(error)})
 
     def dispatch(self, me):
-        if self.path == "/cluster":
+        path = self.path.partition("?")[0]
+        if path == "/cluster":
             self.reply(200, {"members": [me, *map(look_at, partners)]})
-        elif self.path in ("/primary", "/master"):
+        elif path in ("/primary", "/master"):
             self.reply(200 if me["role"] == "leader" else 503, me)
-        elif self.path == "/replica":
+        elif path == "/replica":
             self.reply(200 if me["role"] == "replica" else 503, me)
-        elif self.path == "/patroni":
+        elif path == "/patroni":
             self.reply(200, me)
         else:
             self.reply(503, me)
