@@ -147,7 +147,8 @@ def test_a_session_outlives_a_killed_daemon_and_a_login_waits_for_the_next_one(l
 
 @pytest.mark.long
 def test_logins_wait_before_daemons_that_do_not_announce_a_stop():
-    with AlwaysBareLab(daemon=(str(Release("3e6ab38b").programs() / "pgbaton"),)) as lab:
+    daemon = (str(Release("3e6ab38b").programs() / "pgbaton"),)
+    with AlwaysBareLab(daemon=daemon, dcs={"synchronous_mode": "quorum"}) as lab:
         lab.start()
         lab.wait_until_healthy()
         assert_a_login_waits(lab, pooler.switch_over)
