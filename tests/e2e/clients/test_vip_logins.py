@@ -7,6 +7,7 @@ and let it go on when the logins have begun.
 import contextlib
 import os
 import pathlib
+import re
 import select
 import signal
 import socket
@@ -316,6 +317,9 @@ def test_without_the_key_nothing_is_held_and_check_names_it(lab: Lab) -> None:
             assert rules(lab, name) == ""
             with pytest.raises(psycopg2.OperationalError, match="shutting down"):
                 lab.connect(dsn(VIP))
+        [remedy] = re.findall(r"`pgbatonctl (.+?)`", line)
+        lab.ctl(*remedy.split(), on=name)
+        assert hold_state(lab, name) == "on"
     finally:
         set_key(lab, name, True, "on")
 
