@@ -29,34 +29,45 @@ static void order(const struct selection *selection, struct selection *ordered)
     }
 }
 
-/* Asks the member itself, because it knows first. */
-static bool streams(struct ctl *ctl, const struct node *member, bool *pending)
+struct own_status {
+    bool streams;
+    bool is_primary;
+    bool is_restart_pending;
+};
+
+/* Asks the member itself, because it knows first. All is false if it does not answer. */
+static struct own_status ask_member(struct ctl *ctl, const struct node *member)
 {
     const struct tree before = ctl->tree;
+    struct own_status own = {.streams = false};
     struct node *status = NULL;
     struct err err;
-    const bool streaming = ctl_get_from(ctl, member, "/patroni", &status, &err) == STATUS_OK &&
-                           text_equal(member_field(status, "replication_state"), "streaming");
 
-    *pending = member_flag(status, "pending_restart");
+    if (ctl_get_from(ctl, member, "/patroni", &status, &err) == STATUS_OK) {
+        own.streams = text_equal(member_field(status, "replication_state"), "streaming");
+        own.is_primary = text_equal(member_field(status, "role"), "primary") &&
+                         text_equal(member_field(status, "state"), "running");
+        own.is_restart_pending = member_flag(status, "pending_restart");
+    }
     ctl->tree = before;
-    return streaming;
+    return own;
 }
 
 bool rolling_streams(struct ctl *ctl, const struct node *member)
 {
-    bool pending;
-
-    return streams(ctl, member, &pending);
+    return ask_member(ctl, member).streams;
 }
 
-static int wait_until_it_streams(struct ctl *ctl, const struct node *member, bool *pending)
+/* A replica may take over in a failover meanwhile, and then it never streams. That is as good,
+ * but the leader that we have switched over must become a replica. */
+static int wait_until_it_is_back(struct ctl *ctl, const struct node *member, bool *pending)
 {
     struct await await = await_begin(NULL, AWAIT_FOR_EVER, POLL_MS);
     struct waiting waiting;
+    struct own_status own = ask_member(ctl, member);
 
     waiting_begin(&waiting, ctl, member);
-    while (!streams(ctl, member, pending)) {
+    while (!own.streams && !(own.is_primary && !member_is_leader(member))) {
         if (time_since(clock_boot_ms(), waiting.moved_ms) >= STILL_MS || !await_more(&await)) {
             (void)printf(
                 "Failed: member %s does not stream from the primary since its restart\n",
@@ -64,7 +75,9 @@ static int wait_until_it_streams(struct ctl *ctl, const struct node *member, boo
             return CTL_FAILED;
         }
         waiting_tell(&waiting);
+        own = ask_member(ctl, member);
     }
+    *pending = own.is_restart_pending;
     return CTL_OK;
 }
 
@@ -73,7 +86,7 @@ static int wait_for_replica(struct ctl *ctl, const struct node *member, bool *pe
 {
     *pending = false;
     return text_equal(member_field(member, "state"), "streaming")
-               ? wait_until_it_streams(ctl, member, pending)
+               ? wait_until_it_is_back(ctl, member, pending)
                : CTL_OK;
 }
 
@@ -132,7 +145,7 @@ static int switch_over(struct ctl *ctl, const struct node *leader)
     switching_begin(&switching, ctl, &call.request);
     status = each_send_about(ctl, leader, &call);
     switching_end();
-    if (status != CTL_OK || wait_until_it_streams(ctl, leader, &pending) != CTL_OK) {
+    if (status != CTL_OK || wait_until_it_is_back(ctl, leader, &pending) != CTL_OK) {
         return CTL_FAILED;
     }
     return pending ? ctl_error("a restart is still pending: replicas can take a lower value only "
@@ -175,7 +188,7 @@ static int find_pending(struct ctl *ctl, const struct selection *selection, stru
         }
         /* One that was not waited for may stream by now. */
         if (!text_equal(member_field(selection->members[i], "state"), "streaming")) {
-            (void)streams(ctl, selection->members[i], &pending);
+            pending = ask_member(ctl, selection->members[i]).is_restart_pending;
         }
         if (pending) {
             again->members[again->count++] = selection->members[i];
@@ -187,12 +200,8 @@ static int find_pending(struct ctl *ctl, const struct selection *selection, stru
 /* A standby leader is a replica, too. */
 static bool waits_for_other_site(struct ctl *ctl, const struct node *leader)
 {
-    bool pending = false;
-
-    if (text_equal(member_field(leader, "role"), "standby_leader")) {
-        (void)streams(ctl, leader, &pending);
-    }
-    return pending;
+    return text_equal(member_field(leader, "role"), "standby_leader") &&
+           ask_member(ctl, leader).is_restart_pending;
 }
 
 int rolling_send(

@@ -665,6 +665,14 @@ def test_the_name_of_the_cluster_defaults_to_the_scope(cluster, words, changes):
     assert cluster.changes == changes
 
 
+def test_restart_does_not_wait_for_a_replica_that_has_taken_over_meanwhile(cluster):
+    cluster.answer_all("POST /restart", 200, "restarted successfully")
+    cluster.answer_all("GET /patroni", 200, STREAMING)
+    cluster["n2"].answers["GET /patroni"] = (200, {"state": "running", "role": "primary"})
+    well(cluster.ctl("restart", "demo", "--force"))
+    assert cluster.changes == ["n2 /restart", "n3 /restart", "n1 /restart"]
+
+
 def test_replicas_that_had_to_wait_for_the_leader_are_restarted_again(cluster):
     """max_connections was lowered: a replica takes it only after the primary has it."""
     cluster.answer_all("POST /restart", 200, "restarted successfully")
