@@ -74,6 +74,9 @@ def test_without_a_whole_replica_the_primary_serves_on_with_a_warning():
     with Lab(dcs={"ttl": 10, "primary_probe_timeout": 2}) as lab:
         start(lab)
         primary, epoch = lab.wait_for_primary(), lab.epoch()
+        # Else a restarted replica replays CREATE TABLESPACE, which makes the directory again.
+        lab.sql(primary, "CHECKPOINT")
+        lab.wait_until_replicated(replayed=True)
         empty(lab, *lab.replicas(), primary, for_good=True)
         lab.wait_for(lambda: "(Permission denied)" in listed(lab), "the warning")
         assert "[tablespace_emptied]" in listed(lab)
