@@ -217,8 +217,7 @@ class TestThreeNodes:
         write(lab, 5)
         await_archive(lab)
         late = now(lab)
-        for each in lab.nodes:
-            lab.kill_node(each)
+        lab.kill_all_nodes()
         assert copy_of(lab, early, name=name)[1] == [*rows, 4]
         assert "--timeline" in refusal(lab, "latest", name=name)
         last = named_commit(refusal(lab, late, name=name))

@@ -119,8 +119,7 @@ def test_a_power_cut_of_all_nodes_lies_between_the_two_times_that_are_told(lab):
     lab.wait_until_synchronous()
     with lab.probe() as probe:
         lab.wait_until_replicated()
-        for name in lab.nodes:
-            lab.kill_node(name)
+        lab.kill_all_nodes()
         cut = now()
         lab.wait_while(lambda: lab.primary() is None, 10, "no primary")
         off = now() - cut

@@ -109,8 +109,7 @@ def test_a_writable_postgresql_that_the_system_starts_after_a_power_cut_gets_a_g
     lab.sql(primary, "CREATE TABLE IF NOT EXISTS kept (n int)")
     lab.sql(primary, "INSERT INTO kept VALUES (1)")
     before = lab.sql(primary, "SELECT count(*) FROM kept")[0][0]
-    for name in lab.nodes:
-        lab.kill_node(name)
+    lab.kill_all_nodes()
     (node.data / "standby.signal").unlink()
     lab.pg_ctl(primary, "-w", "start")
     lab.wait_for(lambda: lab.try_sql(primary, "SELECT 1"), "the end of its recovery")

@@ -253,8 +253,7 @@ def test_all_nodes_down_at_once_come_back_with_every_row(lab):
     with lab.probe() as probe:
         pass
     lab.wait_until_replicated()  # The old primary may be the last one to return.
-    for name in lab.nodes:
-        lab.kill_node(name)
+    lab.kill_all_nodes()
     lab.start()
     lab.wait_until_healthy()
     lab.assert_nothing_lost(probe)

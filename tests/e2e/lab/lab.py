@@ -453,6 +453,16 @@ class Lab:
         self.node(name).daemon.wait()
         self.node(name).was_off = True
 
+    def kill_all_nodes(self):
+        """A power cut of all at once.
+
+        All stand still first, because on a busy machine the death of one node may take so long
+        that the others fail over.
+        """
+        self.net.stop_all(self.nodes, spare=[probe.process.pid for probe in self.probes])
+        for name in self.nodes:
+            self.kill_node(name)
+
     @contextlib.contextmanager
     def _losing_its_address(self, name):
         """The kernel outlives a power cut. It would keep the address, and close its connections."""

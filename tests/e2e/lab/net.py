@@ -308,6 +308,10 @@ class Net:
         """A power cut: SIGKILL to everything on the host but the pids in `spare`."""
         kill_all(self.prefix + host, spare)
 
+    def stop_all(self, hosts, spare=()):
+        """SIGSTOP to everything on the hosts but the pids in `spare`, as one act."""
+        _signal_all({pid for host in hosts for pid in self.pids(host)} - set(spare), signal.SIGSTOP)
+
     @contextlib.contextmanager
     def inside(self, host):
         """Sockets that this thread opens in the block belong to the host, also afterwards."""

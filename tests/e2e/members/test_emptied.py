@@ -49,8 +49,8 @@ def test_without_the_key_a_majority_serves_if_all_stores_and_one_machine_are_los
         lab.wait_until_healthy()
         primary, (replica, lost) = lab.primary(), lab.replicas()
         lab.sql(primary, "CREATE TABLE kept AS SELECT 1")
+        lab.kill_all_nodes()
         for name in (primary, replica, lost):
-            lab.kill_node(name)
             shutil.rmtree(lab.node(name).raft)  # PostgreSQL's certificate was there too.
             lab.node(name).log.write_text("")
         lab.start(primary, replica)

@@ -55,8 +55,7 @@ def make_lab():
 
 
 def restart_all(lab):
-    for name in lab.nodes:
-        lab.kill_node(name)
+    lab.kill_all_nodes()
     lab.recover()
 
 

@@ -189,8 +189,7 @@ def test_events_outlast_a_restart_of_all_nodes_and_rest_in_peace(lab):
     epoch = lab.epoch()
     lab.wait_for(is_at_rest, "no more writes of events")
     before = lab.wait_for(agreed, "the same changes on all nodes")
-    for name in lab.nodes:
-        lab.kill_node(name)
+    lab.kill_all_nodes()
     (lab.nodes["n2"].raft / "events").write_bytes(b"\xc1 damaged")
     lab.recover()
     assert lab.wait_for(agreed, "the same changes on all nodes") == before
