@@ -283,6 +283,13 @@ def test_who_listens_in_place_of_postgresql_gets_no_password(lab):
             "the reason and what helps",
         )
     assert PASSWORD not in heard.read_text()
+    # After so many starts in vain, the daemon restarts it once more. That would hit the next test.
+    lab.wait_for(
+        lambda: 'action="start as standby" done'
+        in lab.nodes[name].log.read_text().rpartition("Address already in use")[2]
+        .partition("a restart restores its logging settings")[2],
+        "the restart with its usual logging",
+    )
     lab.wait_until_healthy()
 
 
