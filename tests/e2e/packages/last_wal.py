@@ -62,6 +62,10 @@ def serving_node(cluster):
     machine.run("rm", "-f", "/run/delay")
     machine.run("systemctl", "start", "pgbaton")
     cluster.wait_until_healthy(1)
+    # A daemon that is stopped before it serves does not ask whether it will be started again.
+    machine.wait_for(
+        lambda: "primary is serving" in journal(machine).rpartition("Starting pgbaton.service")[2],
+        SECONDS, "serving primary")
     return machine
 
 
