@@ -1,7 +1,7 @@
 """Restores from S3 on a machine that is no node, beside pgBackRest by hand with its defaults.
 
 One node fills an encrypted bucket. The other machine reaches it through a relay that delays each
-request.
+request. Only `--list-changes` runs on the node, because it asks the server for the table.
 """
 
 import contextlib
@@ -28,10 +28,12 @@ RELAY_PORT = 9443
 SEGMENT_BYTES = 16 << 20
 STANZA = "--stanza=demo"
 COPY = "/var/lib/postgresql/copy"
+SEGMENT = "/var/lib/postgresql/segment"
 SAMPLE = "/var/lib/postgresql/sample"
 PG_CTL = (*systems.AS_POSTGRES, str(lab.POSTGRES_PROGRAMS / "pg_ctl"), "-D", COPY)
-PGBACKREST = (*systems.AS_POSTGRES, "pgbackrest", STANZA, f"--pg1-path={COPY}")
+PGBACKREST = (*systems.AS_POSTGRES, "pgbackrest", STANZA)
 RESTORE = ("pgbatonctl", "restore", STANZA)
+DELETED = 1000
 COUNT = "SELECT count(*) FROM orders0"
 # Of the ten tables, which have the same size, the first one lies in the database `shop`.
 DATABASES = ["shop", *["other"] * 9]
@@ -76,7 +78,7 @@ def psql(database: str, sql: str, *options: str) -> tuple[str, ...]:
 
 
 class Bench:
-    """Every copy must have the rows of the node, and every list its DROP."""
+    """Every copy must have the rows of the node, and every list its DROP or DELETE."""
 
     def __init__(self, node: Any, spare: Any) -> None:
         self.node, self.spare = node, spare
@@ -139,6 +141,8 @@ class Bench:
                     END LOOP; END $$""", database)
                 marks.append(self.mark())
         self.sql("CREATE TABLE gone (); DROP TABLE gone", "shop")
+        self.sql(f"DELETE FROM orders0 WHERE ctid IN (SELECT ctid FROM orders0 LIMIT {DELETED})",
+                 "shop")
         last = self.sql("SELECT pg_walfile_name(pg_switch_wal())")
         scenarios.wait_for(
             lambda: self.sql("SELECT last_archived_wal FROM pg_stat_archiver") >= last, DEADLINE,
@@ -162,7 +166,8 @@ class Bench:
 
     def restore_by_hand(self, case: str, *options: str) -> None:
         begun = time.monotonic()
-        timed(self.spare, *PGBACKREST, "--archive-mode=off", *options, "restore")
+        timed(self.spare, *PGBACKREST, f"--pg1-path={COPY}", "--archive-mode=off", *options,
+              "restore")
         data = self.spare.root / COPY[1:]
         # The node's own file names certificates and other files that this machine lacks.
         (data / "postgresql.conf").write_text(
@@ -175,29 +180,40 @@ class Bench:
                            "the end of the recovery", poll_seconds=0.05)
         self.note(case, (time.monotonic() - begun, 0))
 
-    def fetch_by_hand(self, numbers: range) -> None:
-        """pgBackRest needs the copy's control file for this."""
-        runs = [timed(self.spare, *PGBACKREST, "archive-get",
-                      f"00000001{number // 256:08X}{number % 256:08X}", f"{COPY}/segment")
+    def fetch_by_hand(self, case: str, machine: Any, data: str, numbers: range) -> None:
+        """pgBackRest needs the control file of the data directory `data` for this."""
+        runs = [timed(machine, *PGBACKREST, f"--pg1-path={data}", "archive-get",
+                      f"00000001{number // 256:08X}{number % 256:08X}", SEGMENT)
                 for number in numbers]
-        self.note("fetch by hand", (sum(seconds for seconds, _ in runs), 0))
+        self.note(case, (sum(seconds for seconds, _ in runs), 0))
 
     def list_drops(self, case: str, since: str) -> None:
         lines: dict[str, float] = {}
         self.note(case, timed(self.spare, *RESTORE, "--list-drops", "--since", since, lines=lines))
         assert sum(bool(re.search(r" 1  \w+/\w+$", line)) for line in lines) == 1, lines
 
+    def list_changes(self, case: str, since: tuple[str, int], last: int) -> None:
+        """The fetch by hand follows, on the same node and for the same segments."""
+        lines: dict[str, float] = {}
+        self.note(case, timed(self.node, "pgbatonctl", "restore", "--list-changes", "orders0",
+                              "--database", "shop", "--since", since[0], lines=lines))
+        assert sum(bool(re.search(rf" {DELETED} +0  \w+/\w+$", line)) for line in lines) == 1, lines
+        self.fetch_by_hand(f"{case} by hand", self.node, self.sql("SHOW data_directory"),
+                           range(since[1], last + 1))
+
     def run(self, rows: str, segments: int) -> dict[str, Any]:
         timed(self.node, "pgbatonctl", "setup", f"n1={self.node.net.addresses['n1']}", "--tls",
               "--cluster", "demo", "--backup", "pgbackrest.conf")
         verified = self.await_verification()
-        first, *_, late, _, last = self.fill(rows, segments)
+        first, *_, late, tenth, last = self.fill(rows, segments)
         self.restore_by_hand("replay by hand")
-        self.fetch_by_hand(range(late[1], last[1] + 1))
+        self.fetch_by_hand("fetch by hand", self.spare, COPY, range(late[1], last[1] + 1))
         self.end_copy()
         self.restore("replay")
         self.list_drops("short list", late[0])
         self.list_drops("long list", first[0])
+        self.list_changes("few changes", tenth, last[1])
+        self.list_changes("all changes", first, last[1])
         timed(self.node, "pgbatonctl", "backup", "now", "--full")
         self.await_verification(verified)
         self.restore("all databases")
@@ -206,7 +222,7 @@ class Bench:
         self.end_copy()
         size = float(self.sql("SELECT sum(pg_database_size(oid)) / 1e9 FROM pg_database"))
         return {"runs": self.found, "gigabytes": size, "long": last[1] - first[1] + 1,
-                "short": last[1] - late[1] + 1}
+                "short": last[1] - late[1] + 1, "tenth": last[1] - tenth[1] + 1}
 
 
 def measure(rows: str, segments: int) -> dict[str, Any]:
@@ -236,4 +252,8 @@ def summary(found: dict[str, Any]) -> str:
         row(one, "one database", "`--db-include` by hand", "one database by hand"),
         row(f"`--list-drops`, {found['short']} segments", "short list", "`archive-get` of each",
             "fetch by hand"),
-        row(f"`--list-drops`, {found['long']} segments", "long list")]))
+        row(f"`--list-drops`, {found['long']} segments", "long list"),
+        row(f"`--list-changes` on the node, {found['tenth']} segments", "few changes",
+            "`archive-get` of each", "few changes by hand"),
+        row(f"`--list-changes` on the node, {found['long']} segments", "all changes",
+            "`archive-get` of each", "all changes by hand")]))
