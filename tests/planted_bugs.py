@@ -1617,6 +1617,7 @@ IO_TESTS = {
     "signal-late": "test_pgctl_local_takeover",
     "fetch-any-end": "test_pgctl_local_crash",
     "volume-written-below": "test_pgctl_datadir_files",
+    "remade-over-tables": "test_pgctl_datadir_files",
     "inner-place-replaced": "test_pgctl_datadir_old_files",
     "inner-place-own": "test_pgctl_datadir_old_files",
     "clone-empties-store": "test_pgctl_datadir_old_files",
@@ -1645,6 +1646,7 @@ IO_TESTS = {
 
 # Bugs that show only in a whole cluster: the file below tests/e2e, and words for pytest's -k.
 E2E_TESTS = {
+    "volume-copy-trusted": ("test_places.py", "copied_off_its_volume"),
     "refusal-too-many": ("test_logins.py", "all_in_use"),
     "refusal-despite-clients": ("test_logins.py", "clients_get_in"),
     "backup-own-command": ("test_auto_backup.py", "would_not_work"),
