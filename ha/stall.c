@@ -32,10 +32,10 @@ static void watch_grantee(struct ha *ha)
 void stall_tick(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
-    /* It is idle if the rest is only a part of a record. */
+    /* It rightly waits for more WAL if the rest is only a part of a record. */
+    const bool has_work = !facts->replay_idle || facts->whole_lsn > facts->replayed_lsn;
     const bool replays = facts->run == PG_RUN_UP && facts->sql_ok && facts->in_recovery &&
-                         !facts->mute && !facts->replay_idle &&
-                         facts->received_lsn > facts->replayed_lsn;
+                         !facts->mute && has_work && facts->received_lsn > facts->replayed_lsn;
 
     replay_measure(&ha->pace, facts, ha->now_ms);
     watch(&ha->replay_stall, facts->replayed_lsn, replays, ha->now_ms);
@@ -68,8 +68,9 @@ bool stall_holds_log(const struct ha *ha)
     return time_has_lasted(ha->log_stall.since_ms, LOG_MS, ha->now_ms);
 }
 
+/* Replay that waits for WAL that it has is told elsewhere, with its own remedy (missing_uv.c). */
 bool stall_holds_replay_for_long(const struct ha *ha)
 {
     return time_has_lasted(ha->replay_stall.since_ms, REPLAY_TOLD_MS, ha->now_ms) &&
-           !ha->facts.replay_delayed && !ha->facts.replay_paused;
+           !ha->facts.replay_delayed && !ha->facts.replay_paused && !ha->facts.replay_idle;
 }

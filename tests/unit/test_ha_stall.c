@@ -62,6 +62,20 @@ static void test_replay_that_stands_counts_soon_and_is_told_late(void **state)
     assert_false(stall_holds_replay_for_long(ha));
 }
 
+static void test_replay_that_waits_before_a_whole_record_stands(void **state)
+{
+    struct ha *ha = new_ha();
+
+    (void)state;
+    ha->facts.run = PG_RUN_UP;
+    ha->facts.sql_ok = ha->facts.in_recovery = ha->facts.replay_idle = true;
+    ha->facts.received_lsn = ha->facts.whole_lsn = 8200;
+    pass(ha, 60000);
+    assert_true(stall_holds_replay(ha));
+    assert_int_equal(stall_replay_stood_ms(ha), 60000);
+    assert_false(stall_holds_replay_for_long(ha));
+}
+
 static void test_a_witness_tells_of_its_disk_too(void **state)
 {
     static struct ha_member_view member = {.fresh = true, .member.witness = true};
@@ -82,6 +96,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_log_that_gets_to_no_disk_is_told),
         cmocka_unit_test(test_replay_that_stands_counts_soon_and_is_told_late),
+        cmocka_unit_test(test_replay_that_waits_before_a_whole_record_stands),
         cmocka_unit_test(test_a_witness_tells_of_its_disk_too),
     };
 
