@@ -387,6 +387,29 @@ static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **st
     assert_false(a->facts.stream_refused);
 }
 
+/* A firewall that limits connections would count them on top of those of the change. */
+static void test_a_replica_tries_no_logins_at_a_primary_that_is_new_to_it(void **state)
+{
+    struct libraries *libraries = a->local->libraries;
+
+    (void)state;
+    libraries->upstream_changed_ms = 0;
+    a->local->upstream.node++;
+    do_towards(a, PG_ACTION_FOLLOW, b);
+    assert_int_not_equal(libraries->upstream_changed_ms, 0);
+    libraries->upstream_changed_ms = UINT64_MAX; /* So a slow machine does not decide. */
+    catch_up(a, b);
+    sql(b, "ALTER ROLE repl NOLOGIN", NULL, 0);
+    libraries_ask_soon(a->local);
+    WAIT_FOR(a, libraries->asked_ms != 0 && libraries->sql == NULL);
+    assert_false(a->facts.stream_refused);
+    libraries->upstream_changed_ms = 1; /* That was long ago. */
+    libraries_ask_soon(a->local);
+    WAIT_FOR(a, a->facts.stream_refused);
+    sql(b, "ALTER ROLE repl LOGIN", NULL, 0);
+    WAIT_FOR(a, !a->facts.stream_refused);
+}
+
 static void test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded(void **state)
 {
     (void)state;
@@ -450,6 +473,7 @@ int main(void)
         cmocka_unit_test(test_an_empty_list_of_libraries_locks_nobody_out_after_a_restart),
         cmocka_unit_test(test_a_library_in_a_file_of_the_node_makes_its_server_unfit),
         cmocka_unit_test(test_a_replica_tells_that_its_next_stream_would_be_refused),
+        cmocka_unit_test(test_a_replica_tries_no_logins_at_a_primary_that_is_new_to_it),
         cmocka_unit_test(test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded),
         cmocka_unit_test(test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed),
     };

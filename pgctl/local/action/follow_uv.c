@@ -18,6 +18,7 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/monitor/archive/restore_uv.h"
+#include "pgctl/local/monitor/health/libraries_uv.h"
 #include "pgctl/local/monitor/replication/missing_uv.h"
 #include "pgctl/local/monitor/replication/mute_standby_uv.h"
 #include "pgctl/local/monitor/replication/pause_uv.h"
@@ -126,6 +127,9 @@ static void follow(struct local *local)
     if (!local->following || !same_server(&local->upstream, upstream)) {
         local->start.stale_receiver = local->up.memory.receiver_pid;
         missing_forget(local);
+    }
+    if (local->upstream.node != 0 && local->upstream.node != upstream->node) {
+        libraries_note_other_upstream(local);
     }
     if (local->sync.holds) {
         local_raise_priority(local); /* Commits may wait for this standby. */

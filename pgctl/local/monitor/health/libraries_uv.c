@@ -40,7 +40,8 @@ LOCAL_STATE(libraries);
 #define FAULTY_MS 15000 /* People wait for it, but each try is a line in the log. */
 #define AGAIN_MS  1000
 #define LET_IN_MS 3000
-#define TIMEOUTS  3 /* In a row. A busy machine may cause one. */
+#define SPARED_MS 10000 /* It covers the reloads that belong to a change of primary. */
+#define TIMEOUTS  3     /* In a row. A busy machine may cause one. */
 
 #define SEE_LIBRARIES "correct session_preload_libraries or local_preload_libraries"
 #define SEE_LOG       "look at PostgreSQL's log, and at the limit of its processes (TasksMax)"
@@ -408,6 +409,15 @@ static bool streams_here(const struct local *local)
            pg_is_streaming(&local->facts);
 }
 
+/* A change of primary brings several connections at once, and a firewall may ban this node for two
+ * more. Its new stream has just shown that it can log in. */
+static bool spares_upstream(const struct local *local)
+{
+    const uint64_t changed_ms = local->libraries->upstream_changed_ms;
+
+    return changed_ms != 0 && time_since(clock_boot_ms(), changed_ms) < SPARED_MS;
+}
+
 static bool listens_at(const struct local *local, const char *host)
 {
     struct sockaddr_storage address;
@@ -442,7 +452,7 @@ static void on_connected(void *owner)
         tell_no_clients(
             local, "its PostgreSQL has got its port only for IPv6",
             "end the program that has this port, and restart PostgreSQL");
-    } else if (streams_here(local)) {
+    } else if (streams_here(local) && !spares_upstream(local)) {
         connect_close(&local->libraries->sql);
         try_upstream(local, &local->pg.replication);
     } else if (!local->facts.writable || local->facts.replica_count == 0 || !ask_role(local)) {
@@ -497,6 +507,11 @@ void libraries_forget(struct local *local)
     *local->libraries = (struct libraries){.sql = NULL};
     (void)problem_forget(local, TOPIC_LOGIN);
     local->facts.stream_refused = false;
+}
+
+void libraries_note_other_upstream(struct local *local)
+{
+    local->libraries->upstream_changed_ms = clock_boot_ms();
 }
 
 void libraries_ask_soon(struct local *local)

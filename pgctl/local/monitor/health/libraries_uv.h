@@ -11,6 +11,7 @@ struct libraries {
     struct sql *sql;      /* NULL: none is under way. */
     int64_t conf_wall_ms; /* With the settings that were read then it was last tried; 0: never. */
     uint64_t asked_ms;
+    uint64_t upstream_changed_ms; /* Since then this replica follows another node; 0: never. */
     uint32_t timeouts;            /* Of the last log-ins, in a row. */
     const struct conf_user *user; /* A replica logs in at the primary as this one. */
     bool locked_out;              /* It was the log-in of the daemon itself that failed. */
@@ -24,6 +25,8 @@ struct libraries {
 /* It keeps TOPIC_LOGIN, and is called with each answer to the
  * status query. */
 void libraries_watch(struct local *local);
+/* This replica begins to follow another node than before. */
+void libraries_note_other_upstream(struct local *local);
 /* The next status brings another log-in. */
 void libraries_ask_soon(struct local *local);
 /* PostgreSQL has refused something that a superuser may do. */
