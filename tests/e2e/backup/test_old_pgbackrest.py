@@ -23,7 +23,8 @@ ODD = '[a]={"b"}, c (1)'
 COLD = f'{HOME}/cold "1"'
 
 # It calls itself the oldest version that can back up this PostgreSQL. While the file `refuses`
-# exists, that has the exit status of each call for a manifest.
+# has a number, that is the exit status of each call for a manifest. The test may write or remove
+# that file at any moment, so the wrapper reads it only once.
 WRAPPER = r"""#!/bin/sh
 fail() {{ echo "ERROR: [0$1]: $2" >&2; exit "$1"; }}
 case "$*" in
@@ -34,7 +35,9 @@ version) exec echo pgBackRest 2.{version} ;;
     printf '%s\n' "$said" | sed 's/"lsn":{{[^}}]*}},//g'
     exit ;;
 *annotat* | *\ verify) [ {version} -ge 41 ] || fail 31 "invalid option" ;;
-*backup.manifest*) [ ! -e {refuses} ] || fail "$(cat {refuses})" "the test refuses this" ;;
+*backup.manifest*)
+    status=$(cat {refuses} 2>/dev/null)
+    [ -z "$status" ] || fail "$status" "the test refuses this" ;;
 esac
 exec {program} "$@"
 """
@@ -150,14 +153,17 @@ def test_the_windows_begin_with_the_oldest_backup_that_can_be_read(lab):
     def beginning():
         return [window["from"] for window in promise(lab).get("windows", [])][:1]
 
+    def is_noted():
+        return f"no restore can read the backup {oldest}" in lab.ctl("check", check=False).stdout
+
     oldest = lab.repository.labels()[0]
     look_again(lab, "Restores work")
+    lab.wait_for(lambda: not is_noted(), "the end of what the tests before have caused")
     before = beginning()
     with without(lab, oldest, "backup.manifest", "backup.manifest.copy"):
         lab.ctl("reload", "--force")
         lab.wait_for(lambda: beginning() > before, "a later beginning")
-        lab.wait_for(lambda: f"no restore can read the backup {oldest}"
-                     in lab.ctl("check", check=False).stdout, "the note")
+        lab.wait_for(is_noted, "the note")
     lab.wait_for(lambda: beginning() == before, "the old beginning")
 
 
