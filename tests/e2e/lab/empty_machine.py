@@ -164,5 +164,9 @@ def wait_until_whole(machines):
         name = primary_at(machines[0])
         return name and all(primary_at(machine) == name for machine in machines[1:]) and name
 
-    primary = wait_for(agreed, "whole cluster")
+    try:
+        primary = wait_for(agreed, "whole cluster")
+    except AssertionError as error:  # A short report shows only the message.
+        lists = [f"{each.name} says:\n{each.run('pgbatonctl', 'list')[1]}" for each in machines]
+        raise AssertionError("\n".join([str(error), *lists])) from error
     return sorted(machines, key=lambda machine: machine.name != primary)
