@@ -4,7 +4,7 @@
 %bcond_with site
 
 Name:           pgbaton
-Version:        0.7.0
+Version:        0.8.0
 Release:        1%{?dist}
 Summary:        High availability for PostgreSQL, with Raft inside
 License:        PostgreSQL
@@ -116,6 +116,9 @@ fi
 %dir %attr(0700, postgres, postgres) %{_sysconfdir}/%{name}
 
 %changelog
+* Tue Jan 05 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.8.0-1
+- Read CHANGELOG.md before you upgrade
+
 * Mon Jan 04 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.7.0-1
 - Read CHANGELOG.md before you upgrade
 

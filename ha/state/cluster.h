@@ -37,8 +37,8 @@
  * pause, level 4 grants that are proven and those of a standby cluster, and level 5 eras. Level 6
  * adds suspended primaries, nodes that announce that they leave, and events. Level 7 adds the two
  * states of the votes, the record of a shutdown, eras that keep members, and requests for a site.
- */
-#define CLUSTER_LEVEL 7
+ * Level 8 adds the safe defaults that a node of 0.7.0 would get wrong. */
+#define CLUSTER_LEVEL 8
 
 /* What the cluster knows of one member. Raft has its own membership. */
 struct cluster_member {
@@ -332,6 +332,7 @@ uint32_t command_level(enum command_kind kind);
 #define CLUSTER_LEVEL_SITES   7
 
 #define CLUSTER_LEVEL_FAILOVER_SLOTS 7
+#define CLUSTER_LEVEL_SAFE_DEFAULTS  8
 /* A version before this one takes no configuration of CLUSTER_SMALL_CONFIG_SIZE bytes or more. */
 #define CLUSTER_LEVEL_LARGE_CONFIG 6
 #define CLUSTER_SMALL_CONFIG_SIZE  49152u
