@@ -670,7 +670,7 @@ enum cluster_cover sync_describe_proof(
 /* True if every rule on the list is a synchronous one. Then sync_has_everything() decides whether
  * something is lost, and not how far a node lags. */
 bool sync_covers_all(const struct ha *ha);
-/* True if the primary can acknowledge no commit without a standby. */
+/* True if the primary can acknowledge no commit without a standby, and strict_reads is off. */
 bool sync_standbys_prove(const struct ha *ha);
 /* True if a node that has everything may serve under this rule although an older primary may still
  * run (rules 23, 24). That one can acknowledge no commit any more: so many standbys have pledged,
