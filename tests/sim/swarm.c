@@ -144,7 +144,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed)
     swarm->sync_mode =
         prng_chance(&prng, 50) ? HA_SYNC_OFF : (enum ha_sync_mode)prng_between(&prng, 1, 2);
     swarm->sync_strict = prng_chance(&prng, 20);
-    swarm->strict_reads = prng_chance(&prng, 10);
+    swarm->strict_reads = prng_chance(&prng, 50);
     swarm->sync_node_count = (uint32_t)ONE_OF(&prng, 1, 1, 1, 2);
     swarm->pauses = prng_chance(&prng, 25);
     draw_tags(swarm, &prng);

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "tests/lib/chance.h"
+#include "tests/sim/old_reads.h"
 
 #define COPY_EVERY_US (7 * SECOND)
 
@@ -312,6 +313,7 @@ static void acknowledge(struct world *world, struct sim_node *node, struct sim_c
     }
     commit.synchronous = commit.synchronous && node->pg.sync.wanted > 0;
     world->acknowledged++;
+    check_no_old_reads(node, commit.epoch);
     if (node->pg.bypassed) {
         if (check_has_successor(node, commit.epoch)) {
             world->lost++; /* The proof of the successor counted on the names. */
