@@ -616,8 +616,8 @@
       "With true the other site has the same tls.authority_secret, so the nodes verify servers "   \
       "even in a standby cluster. invite-cluster sets it for both sites.")                         \
     X("strict_reads", "", BOOL, strict_reads, "", "false", NULL, RELOAD,                           \
-      "With synchronous_mode a lost primary is replaced before its lease has ended, and for that " \
-      "time it may still be read. With true the next primary waits.")                              \
+      "With true, which a new cluster stores, the next primary waits for the lease of the old "    \
+      "one. With false a synchronous failover is faster, but clients can read old rows there.")    \
     X("failsafe_mode", "", BOOL, failsafe_mode, "", "false", NULL, RELOAD,                         \
       "A primary without a majority keeps serving while every member that runs PostgreSQL "        \
       "answers it.")                                                                               \
