@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "conf/method.h"
+#include "conf/new_cluster.h"
 #include "conf/tls.h"
 #include "conf/tree_json.h"
 #include "daemon/daemon_impl_uv.h"
@@ -130,6 +131,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     settings->kill_budget_ms =
         conf->guard.kill_budget_ms == CONF_UNSET ? 0 : (uint64_t)conf->guard.kill_budget_ms;
     settings->initial_config = daemon->initial_config;
+    settings->new_config = daemon->new_config;
     settings->initial_dynamic = daemon->initial_dynamic;
     write_tags(&conf->tags, settings->tags, sizeof settings->tags);
 }
@@ -256,30 +258,70 @@ void settings_renew(struct daemon *daemon)
     }
 }
 
-/* The first version of the dynamic configuration as text. NULL, and defaults, without any. */
-static enum status take_first_config(struct daemon *daemon, const struct node *dcs, struct err *err)
+/* The caller frees `*json`, which is NULL after a failure. */
+static enum status print_first_config(const struct node *dcs, char **json, struct err *err)
 {
-    char *config = malloc(CLUSTER_CONFIG_SIZE);
-    struct conf_effective *effective;
-    enum status status = STATUS_OK;
+    enum status status;
     struct text text;
 
-    ASSERT(config != NULL);
-    text_init(&text, config, CLUSTER_CONFIG_SIZE);
-    if (dcs == NULL) {
-        text_add(&text, "{}");
-    } else {
-        status = tree_json_print(dcs, 0, &text, err);
-    }
+    *json = malloc(CLUSTER_CONFIG_SIZE);
+    ASSERT(*json != NULL);
+    text_init(&text, *json, CLUSTER_CONFIG_SIZE);
+    status = tree_json_print(dcs, 0, &text, err);
     if (status == STATUS_OK && text_overflowed(&text)) {
         status = ERR(err, INVALID, "bootstrap.dcs: longer than %u bytes", CLUSTER_CONFIG_SIZE);
     }
+    if (status != STATUS_OK) {
+        free(*json);
+        *json = NULL;
+    }
+    return status;
+}
+
+#define NEW_VALUES_BYTES ((size_t)16 << 10) /* Of the tree, for what a new cluster adds. */
+
+/* The first configuration of a new cluster, if that differs from `dcs`, which may be NULL. */
+static enum status take_new_config(struct daemon *daemon, const struct node *dcs, struct err *err)
+{
+    const size_t size = daemon->conf.tree.used + NEW_VALUES_BYTES;
+    void *memory = malloc(size);
+    enum status status = STATUS_OK;
+    struct node *copy;
+    struct tree tree;
+    bool differs;
+
+    ASSERT(memory != NULL);
+    tree_init(&tree, memory, size);
+    copy = dcs == NULL ? tree_map(&tree) : tree_copy(&tree, dcs);
+    differs = copy != NULL &&
+              new_cluster_complete(&tree, copy, tree_get(daemon->conf.root, "postgresql"));
+    if (tree_full(&tree)) {
+        status = ERR(err, FULL, "bootstrap.dcs: too large; shorten its longest lists");
+    } else if (differs) {
+        status = print_first_config(copy, &daemon->new_config, err);
+    }
+    free(memory);
+    return status;
+}
+
+/* The first version of the dynamic configuration as text. NULL, and defaults, without any. */
+static enum status take_first_config(struct daemon *daemon, const struct node *dcs, struct err *err)
+{
+    char *config = NULL;
+    enum status status = dcs == NULL ? STATUS_OK : print_first_config(dcs, &config, err);
+
     if (status == STATUS_OK) {
-        status = read_effective(daemon, config, text.length, &effective, err);
+        const char *json = config == NULL ? "{}" : config;
+        struct conf_effective *effective;
+
+        status = read_effective(daemon, json, strlen(json), &effective, err);
         fill_dynamic(effective, &daemon->initial_dynamic);
         conf_effective_destroy(effective);
     }
-    if (status == STATUS_OK && dcs != NULL) {
+    if (status == STATUS_OK) {
+        status = take_new_config(daemon, dcs, err);
+    }
+    if (status == STATUS_OK) {
         daemon->initial_config = config;
     } else {
         free(config);

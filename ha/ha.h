@@ -121,6 +121,8 @@ struct ha_settings {
     char waiting[HA_SETTING_SIZE]; /* One of it that needs a new daemon; "" if none does. */
     /* bootstrap.dcs as JSON text; borrowed as long as struct ha lives. NULL: there is none. */
     const char *initial_config;
+    /* The same with the values that a new cluster stores; NULL: initial_config lacks none. */
+    const char *new_config;
 };
 
 /* What the daemon sees around PostgreSQL, for findings/collect/. */
