@@ -418,6 +418,7 @@ static void release(struct daemon *daemon)
     free(daemon->engine);
     conf_effective_destroy(daemon->effective);
     free(daemon->initial_config);
+    free(daemon->new_config);
     conf_unload(&daemon->conf);
 }
 

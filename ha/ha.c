@@ -152,7 +152,9 @@ static void note_request(struct ha *ha, const struct cluster_request *request)
 static bool is_first_of_another(const struct ha *ha)
 {
     return ha->cluster.config_version == 1 && ha->settings.initial_config != NULL &&
-           !text_equal(ha->settings.initial_config, ha->cluster.config);
+           !text_equal(ha->settings.initial_config, ha->cluster.config) &&
+           (ha->settings.new_config == NULL ||
+            !text_equal(ha->settings.new_config, ha->cluster.config));
 }
 
 /* The line that history and log show: what was decided, and why. */

@@ -10,6 +10,7 @@
 #include "cli/member.h"
 #include "cli/nodes.h"
 #include "conf/hba.h"
+#include "conf/new_cluster.h"
 #include "conf/value.h"
 
 #define API_PORT        "8008"
@@ -226,14 +227,21 @@ static struct node *partners(struct tree *tree, const struct plan *plan)
 
 static void put_bootstrap(struct tree *tree, struct node *root, const struct plan *plan)
 {
+    struct node *dcs = tree_map(tree);
     struct node *initdb = tree_list(tree);
     struct node *encoding = tree_map(tree);
 
-    if (plan->is_synchronous) {
-        put(tree, root, "bootstrap.dcs.synchronous_mode", "quorum");
-    } else {
-        put_truth(tree, root, "bootstrap.dcs.synchronous_mode", "off");
-        tree_put_path(tree, root, "bootstrap.dcs.ttl", tree_scalar(tree, NODE_INT, PLAN_ASYNC_TTL));
+    tree_put_path(tree, root, "bootstrap.dcs", dcs);
+    if (tree_full(tree)) {
+        return;
+    }
+    if (!plan->is_synchronous) {
+        put_truth(tree, dcs, "synchronous_mode", "off");
+    }
+    /* The daemon would add these only over empty data directories. */
+    (void)new_cluster_complete(tree, dcs, NULL);
+    if (!plan->is_synchronous || plan->node_count < PLAN_NODES_FOR_FAILOVER) {
+        tree_put(tree, dcs, "ttl", tree_scalar(tree, NODE_INT, PLAN_LONG_TTL));
     }
     if (plan->is_synchronous && plan_losses(plan) > 1 && plan_cost_of_losses(plan) == NULL) {
         char count[16];

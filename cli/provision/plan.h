@@ -40,7 +40,7 @@ struct plan {
     uint32_t node_count;
     uint32_t self; /* The node on this machine. */
     bool is_synchronous;
-    const char *ttl;            /* Whole seconds; NULL: the default of the mode. */
+    const char *ttl;            /* Whole seconds; NULL: by the mode and the size. */
     bool has_failover_slots;    /* Its PostgreSQL knows logical slots with `failover`. */
     const char *vip;            /* NULL: none. */
     const struct node *tls;     /* That section of the settings; NULL: none. */
@@ -58,8 +58,10 @@ struct plan {
 
 #define PLAN_STORE_DIR "/var/lib/" PRODUCT_NAME /* raft.data_dir */
 
-/* A failover in asynchronous mode can lose commits, so it should not follow a short outage. */
-#define PLAN_ASYNC_TTL "10"
+/* A failover in asynchronous mode can lose commits, so it should not follow a short outage. A
+ * cluster with too few nodes for an automatic failover gains nothing from a short ttl. */
+#define PLAN_LONG_TTL           "10"
+#define PLAN_NODES_FOR_FAILOVER 3
 
 /* The host name of the node, or else its address. */
 const char *plan_host(const struct plan_node *node);

@@ -200,8 +200,7 @@ static enum status choose_mode(const struct choice *choice, struct plan *plan, s
             err, INVALID, "--ttl %s: give whole seconds, from 1 to %d", choice->ttl, TTL_MAX);
     }
     plan->ttl = choice->ttl;
-    plan->is_synchronous =
-        choice->mode == NULL ? plan->node_count >= 3 : text_equal(choice->mode, "quorum");
+    plan->is_synchronous = choice->mode == NULL || text_equal(choice->mode, "quorum");
     return choice->mode == NULL || is_mode(choice->mode)
                ? STATUS_OK
                : ERR(err, INVALID, "--mode %s: give quorum or async", choice->mode);
@@ -329,7 +328,8 @@ static bool ask_mode(struct ctl *ctl, struct choice *choice)
 bool choice_ask(struct ctl *ctl, struct choice *choice, struct plan *plan)
 {
     return ask_nodes(choice, plan) &&
-           (choice->mode != NULL || plan->node_count < 3 || ask_mode(ctl, choice));
+           (choice->mode != NULL || plan->node_count < PLAN_NODES_FOR_FAILOVER ||
+            ask_mode(ctl, choice));
 }
 
 /* --- The whole plan --- */

@@ -491,10 +491,11 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE(
             "mode", 0, &choice->mode, "quorum|async",
             "whether a commit waits for a replica; default quorum. async sets ttl "
-            "to " PLAN_ASYNC_TTL),
+            "to " PLAN_LONG_TTL),
         OPTION_VALUE(
             "ttl", 0, &choice->ttl, "SECONDS",
-            "a lost primary is replaced within about this time; default 2"),
+            "a lost primary is replaced within about this time; default 2, or " PLAN_LONG_TTL
+            " with one node"),
         OPTION_LIST(
             "witness", 0, &choice->witnesses, "NAME", "this node votes and runs no PostgreSQL"),
         OPTION_VALUE(

@@ -168,7 +168,7 @@ static void yield_to_options(
     if (choice->mode != NULL) {
         leave_mode_out(config, "--mode takes its place");
     } else if (plan->node_count == 1) {
-        leave_mode_out(config, "a single node has no replica to wait for");
+        leave_out(config, "synchronous_mode_strict", "a single node has no replica to wait for");
     }
     if (plan->nodes[0].site[0] == '\0') {
         leave_out(config, "synchronous_cross_site", "the new nodes have no sites");

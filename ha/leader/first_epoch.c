@@ -151,8 +151,7 @@ static void initialise(struct ha *ha)
     }
 }
 
-/* Everybody that can be asked was asked, or the others were given time enough to come. */
-static bool all_have_spoken(struct ha *ha)
+bool first_epoch_all_have_spoken(struct ha *ha)
 {
     uint32_t fresh = 0;
 
@@ -216,7 +215,7 @@ void first_epoch_tick(struct ha *ha)
     char reason[CLUSTER_REASON_SIZE];
 
     ASSERT(ha->raft.leader && ha->cluster.phase == CLUSTER_NONE);
-    if (!all_have_spoken(ha) || ha->cluster.config_version == 0) {
+    if (!first_epoch_all_have_spoken(ha) || ha->cluster.config_version == 0) {
         return;
     }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {

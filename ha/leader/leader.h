@@ -26,6 +26,9 @@ bool leader_hopeless_in_place(const struct ha *ha, const struct ha_stopped *stop
 
 /* The three phases: before the first epoch, while the grant is revoked, and while a node has it. */
 void first_epoch_tick(struct ha *ha);
+/* True if all members have reported on their data directories, or a majority has and the others
+ * were given enough time to start. */
+bool first_epoch_all_have_spoken(struct ha *ha);
 /* For the first grant: the member that was primary before this cluster; 0: it is none of those that
  * have pledged. */
 uint64_t first_epoch_find_primary(const struct ha *ha);

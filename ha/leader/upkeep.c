@@ -227,6 +227,18 @@ static uint64_t find_first_config(const struct ha *ha, bool *all_heard)
     return 0;
 }
 
+static bool has_member_with_data(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
+
+        if (status != NULL && status->data == PG_DATA_VALID) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A leader without bootstrap.dcs, such as a witness, lets a member lead that has it. */
 static void keep_first_config(struct ha *ha)
 {
@@ -244,6 +256,10 @@ static void keep_first_config(struct ha *ha)
             ha->update->transfer_to = node;
         }
         config = all_heard ? "{}" : NULL;
+    }
+    /* A cluster that forms over existing data keeps its configuration. Any other one is new. */
+    if (config != NULL && ha->settings.new_config != NULL && !has_member_with_data(ha)) {
+        config = first_epoch_all_have_spoken(ha) ? ha->settings.new_config : NULL;
     }
     if (config != NULL) {
         (void)leader_propose(

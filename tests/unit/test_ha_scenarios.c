@@ -3840,6 +3840,27 @@ static void test_the_cluster_begins_with_the_configuration_of_whoever_has_one(vo
     }
 }
 
+/* The node with the data is not the one that leads first. */
+static void test_only_a_cluster_without_data_begins_with_the_new_configuration(void **state)
+{
+    static const char safe[] = "{\"ttl\":2,\"strict_reads\":true}";
+
+    (void)state;
+    for (int is_new = 0; is_new <= 1; is_new++) {
+        lab = lab_new(3);
+        if (!is_new) {
+            has_data(3, 1, PAGES(9), true);
+        }
+        for (uint64_t id = 1; id <= 3; id++) {
+            lab_power_off(lab, id);
+            lab_node(lab, id)->settings.new_config = safe;
+            lab_power_on(lab, id);
+        }
+        lab_until(lab, lab_somebody_serves, 20000);
+        assert_string_equal(lab_cluster(lab)->config, is_new ? safe : "{\"ttl\":2}");
+    }
+}
+
 static void test_a_node_with_the_name_or_address_of_a_member_is_refused(void **state)
 {
     static const struct {
@@ -4412,6 +4433,7 @@ int main(void)
         TEST(test_a_grantee_that_does_not_know_that_it_served_does_not_start_again),
         TEST(test_before_the_first_epoch_members_come_in),
         TEST(test_the_cluster_begins_with_the_configuration_of_whoever_has_one),
+        TEST(test_only_a_cluster_without_data_begins_with_the_new_configuration),
         TEST(test_a_node_with_the_name_or_address_of_a_member_is_refused),
         TEST(test_a_restored_backup_is_recovered_only_before_the_first_epoch),
         TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary),

@@ -65,6 +65,9 @@ API_PASSWORD = "lab-api"
 
 ASYNC = {"synchronous_mode": "off"}  # For `dcs`, if commits must not wait in any cluster.
 
+# A bare cluster declines what a new cluster stores. Its tests ask for these by `dcs`.
+BARE = ASYNC | {"strict_reads": False}
+
 TTL = 2.0  # seconds, of the shipped settings
 
 # The kernel answers this early, even for a program that has no processor. So there is nobody, or
@@ -213,8 +216,7 @@ class Node:
             "data_dir": str(self.raft),
             "password": "lab-raft-password-of-some-length",
         }
-        settings["bootstrap"]["dcs"].pop("synchronous_mode", None)  # Tests ask for it by `dcs`.
-        settings["bootstrap"]["dcs"] = merge(settings["bootstrap"]["dcs"], dcs)
+        settings["bootstrap"]["dcs"] = merge(settings["bootstrap"]["dcs"] | BARE, dcs)
         settings["bootstrap"]["pg_hba"] = [
             f"host replication replicator {subnet} scram-sha-256",
             f"host all all {subnet} scram-sha-256",

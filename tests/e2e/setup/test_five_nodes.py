@@ -54,6 +54,7 @@ def test_the_role_begins_with_the_same_count(tmp_path):
         "sites": ([{"pgbaton_site": site} for site in "aabbc"], None),
         "readers": ([{}] * 3 + [{"pgbaton_settings": {"tags": {"novote": True}}}] * 2, None),
         "quick": ([{"pgbaton_dcs": {"synchronous_mode": False}}] * 5, None),
+        "unnamed": ([{"pgbaton_dcs": {"ttl": 5}}] * 5, 2),
         "own": ([{"pgbaton_dcs": {"synchronous_mode": "quorum", COUNT: 1}}] * 5, 1),
     }
     role = ROOT / "deploy/ansible/roles/pgbaton"

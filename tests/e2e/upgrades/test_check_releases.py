@@ -20,6 +20,7 @@ def test_only_what_may_be_meant_has_become_a_note(
                        dcs={"synchronous_mode_strict": True}) as lab:
         lab.start()
         lab.wait_until_healthy()
+        lab.patch_config({"synchronous_mode": None})  # Only then is the strict mode a mistake.
         primary, replica = lab.primary(), lab.replicas()[0]
         lab.sql(primary, "CREATE DATABASE shop CONNECTION LIMIT 0")
         lab.sql(primary, "CREATE ROLE gone LOGIN PASSWORD 'x' VALID UNTIL '2001-01-01'")

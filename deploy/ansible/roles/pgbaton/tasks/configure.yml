@@ -53,7 +53,9 @@
           If {{ pgbaton_losses }} nodes are lost at once, perhaps no node takes over by itself. For that, put
           `synchronous_node_count: {{ pgbaton_losses }}` into pgbaton_config. Each commit then waits for that many replicas,
           even for a slow one in another site. To keep the quicker commits, put 1 there.
-      when: pgbaton_lacks_count and 'synchronous_node_count' not in pgbaton_has
+      when: >-
+        pgbaton_lacks_count and 'synchronous_node_count' not in pgbaton_has and
+        'synchronous_mode' in pgbaton_has | combine(pgbaton_config)
 
 # Both commands need an answer from every node.
 - name: Set up the parts

@@ -66,7 +66,7 @@ pgbaton_losses: "{{ ([pgbaton_nodes | length - pgbaton_readers | length, 9] | mi
 pgbaton_named_config: "{{ pgbaton_dcs | combine(pgbaton_settings.bootstrap.dcs | default({}), pgbaton_config) }}"
 pgbaton_lacks_count: >-
   {{ pgbaton_losses | int > 1 and 'synchronous_node_count' not in pgbaton_named_config and
-     pgbaton_named_config.synchronous_mode | default(false) not in [false, none, 'off'] }}
+     pgbaton_named_config.get('synchronous_mode') not in [false, 'off', 'false', 'no'] }}
 
 # A new cluster begins with what configure.yml sets later, so that it needs no restart. Each node takes
 # its own size where that is less than tuned_for.
