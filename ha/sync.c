@@ -845,17 +845,16 @@ bool sync_may_be_proven(const struct ha *ha, const struct cluster_sync *rule)
            leader_all_know(ha, COMMAND_OVER);
 }
 
-static bool every_commit_waits(const struct ha *ha)
+static bool commits_wait(const struct ha *ha)
 {
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
 
-    return sync_covers_all(ha) && !has_standby(newest, newest->owner) &&
-           !sync_some_commit_alone(ha);
+    return sync_covers_all(ha) && !has_standby(newest, newest->owner);
 }
 
 bool sync_standbys_prove(const struct ha *ha)
 {
-    return every_commit_waits(ha) && !ha->dynamic.strict_reads;
+    return commits_wait(ha) && !sync_some_commit_alone(ha) && !ha->dynamic.strict_reads;
 }
 
 bool sync_covers_all(const struct ha *ha)
@@ -1020,8 +1019,8 @@ static bool was_started_again(const struct ha *ha)
  * Whoever reads them would miss them after the next failover. */
 bool sync_keeps_clients_off(const struct ha *ha, uint64_t now_ms)
 {
-    return every_commit_waits(ha) && ha->covered_epoch != ha->cluster.epoch &&
-           was_started_again(ha) && time_since(now_ms, ha->log.phase_since_ms) < JOIN_MS;
+    return commits_wait(ha) && ha->covered_epoch != ha->cluster.epoch && was_started_again(ha) &&
+           time_since(now_ms, ha->log.phase_since_ms) < JOIN_MS;
 }
 
 void sync_tell(struct ha *ha)

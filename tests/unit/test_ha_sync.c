@@ -899,10 +899,11 @@ static bool second_epoch_serves(const struct lab *any)
 }
 
 /* What was not acknowledged before a crash can be read after it, and be lost by the next one. */
-static void check_reads_after_crash(bool strict_reads)
+static void check_reads_after_crash(bool strict_reads, bool role_commits_alone)
 {
     running(3, HA_SYNC_QUORUM, false);
     lab->dynamic.strict_reads = strict_reads;
+    lab_node(lab, 3)->pg.facts.commits_alone = role_commits_alone;
     configure();
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_node(lab, 1)->pg.lsn += 1000;
@@ -920,8 +921,9 @@ static void check_reads_after_crash(bool strict_reads)
 static void test_a_primary_that_crashed_is_read_when_a_standby_has_everything(void **state)
 {
     (void)state;
-    check_reads_after_crash(false);
-    check_reads_after_crash(true);
+    check_reads_after_crash(false, false);
+    check_reads_after_crash(true, false);
+    check_reads_after_crash(false, true);
 }
 
 static void test_a_daemon_without_its_log_tells_a_server_that_is_promoted_nothing(void **state)
