@@ -172,6 +172,7 @@ struct conf_tags {
     int64_t sync_priority;
     bool clonefrom;
     bool noloadbalance;
+    bool balances_if_delayed;  /* noloadbalance is written as false. */
     const char *replicatefrom; /* NULL: the primary. */
 };
 

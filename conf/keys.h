@@ -267,7 +267,8 @@
     X("tags.clonefrom", "", BOOL, tags.clonefrom, "", "false", NULL, RELOAD,                       \
       "New replicas are copied from this node if possible.")                                       \
     X("tags.noloadbalance", "", BOOL, tags.noloadbalance, "", "false", NULL, RELOAD,               \
-      "The health checks for reading answer 503 on this node.")                                    \
+      "The health checks for reading answer 503 on this node. recovery_min_apply_delay implies "   \
+      "this tag, unless you set it to false.")                                                     \
     X("tags.replicatefrom", "", TEXT, tags.replicatefrom, "", NULL, "n2", RELOAD,                  \
       "This replica streams from the member with this name if possible, else from the primary.")   \
     X("tags.nostream", "", BOOL, tags.nostream, "", "false", NULL, RELOAD,                         \

@@ -116,6 +116,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     settings->nofailover = conf->tags.nofailover || conf->tags.novote;
     settings->failover_priority = (int32_t)conf->tags.failover_priority;
     settings->noloadbalance = conf->tags.noloadbalance;
+    settings->balances_if_delayed = conf->tags.balances_if_delayed;
     settings->nosync = conf->tags.nosync;
     settings->sync_priority = (int32_t)conf->tags.sync_priority;
     settings->nostream = conf->tags.nostream;

@@ -40,6 +40,7 @@ enum finding_trait {
     FINDING_SETTING = 1 << 6,
     FINDING_ACCEPTED = 1 << 7, /* The judge sets these two: accept_findings names it; ... */
     FINDING_URGENT = 1 << 8,   /* ... it is wrong, and harms more than one replica. */
+    FINDING_WRONG_ROWS = 1 << 9,
 };
 
 #define FINDING_NAME_SIZE     48

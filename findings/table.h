@@ -12,6 +12,8 @@
  *     OUTAGE      On the primary, clients are not served. There it is wrong, and so is the verdict.
  *     SHUTS_OUT   An OUTAGE on which ha/member/unfit.c decides. Never use it for what a log says.
  *     RANKS_LAST  Among replicas with the same WAL, one with this finding takes over last.
+ *     WRONG_ROWS  Queries on this node may return wrong rows. As a replica it takes over last, and
+ *                 fails the health checks for reads; see enum ha_wrong_rows.
  *     STATE       It says why a member is not at work, and is wrong for as long as that is so.
  *     CAUSE       A STATE that the node itself knows. People read it in the place of its symptoms.
  *     RISK        It is about clients, so it is shown only while PostgreSQL runs.
@@ -104,7 +106,7 @@ ROW(WAL_FORKED, DATA, WARNING, 0,
     "it has WAL that no other node has, for example from a promotion by hand, so it cannot take "
     "over;",
     "if all others are lost, allow that by deleting the file pgbaton.record in its data directory")
-ROW(ROWS_IN_DOUBT, DATA, WARNING, 0,
+ROW(ROWS_IN_DOUBT, DATA, WARNING, WRONG_ROWS,
     "it may have wrong rows (case {*number}), because {why}",
     "if the primary has the right rows, run " CTL("reinit") " for this node; if this is the "
     "primary, switch over first; if you trust these rows, add rows_in_doubt:{number} to "
@@ -652,9 +654,9 @@ ROW(TOO_FEW_SYNC_REPLICAS, DURABILITY, WARNING, 0,
     "repair or add a replica without the tags nosync and replicatefrom{with_little_lag}, or lower "
     "it")
 ROW(SOME_COMMITS_ASYNC, DURABILITY, WARNING, 0,
-    "a role or a database has a lower synchronous_commit, or settings too long to check, so a "
-    "failover may lose its commits, and takes longer",
-    "\\drds in psql shows which; a subscription has one by default, see \\dRs+")
+    "a role, a database or a subscription has a lower synchronous_commit, or settings too long to "
+    "check, so a failover may lose its commits, and takes longer",
+    "\\drds and \\dRs+ in psql show which")
 ROW(PRIMARY_ALONE, DURABILITY, WARNING, 0,
     "it is alone, and no other node can take over", "start the others")
 ROW(ONLY_VOTE, DURABILITY, WARNING, 0,

@@ -14,11 +14,12 @@ SHARED(WRAPAROUND_NEAR, DATABASES, NOTE, WRONG, "database", 0,
     "the database \"{*database}\"{more} has very old rows that are not frozen, so PostgreSQL will "
     "refuse writes to avoid wraparound",
     "end old transactions, prepared ones and unused slots, and run VACUUM there")
-SHARED(PAGES_DAMAGED, DATABASES, NOTE, WRONG, "database", 0,
+SHARED(PAGES_DAMAGED, DATABASES, WARNING, WRONG, "database", WRONG_ROWS,
     "the database \"{*database}\"{more} has damaged pages",
     "see PostgreSQL's log for them, and look at its disk; if this node is the primary, run "
     CTL("switchover") "; run " CTL("reinit") " for this node once another one reads those tables "
-    "without an error")
+    "without an error; if the pages have been repaired, run SELECT pg_stat_reset() in that database "
+    "on this node, or add pages_damaged to accept_findings")
 SHARED(COLLATION_CHANGED, DATABASES, NOTE, WRONG, "database", 0,
     "the database \"{*database}\"{more} was made with another version of the C library or of ICU, "
     "so its indexes on text may miss rows",

@@ -62,7 +62,7 @@ struct ha_dynamic {
     bool clone_without_primary;    /* A method of the settings restores backups. */
     bool standby_cluster;          /* The cluster follows a primary outside of it. */
     struct ha_operation operation; /* No decision reads it. */
-    char accepted[4096]; /* accept_findings, a line for each. Only findings/verdict.c reads it. */
+    char accepted[4096];           /* accept_findings, a line for each. Only findings/ reads it. */
 };
 
 #define HA_SETTING_SIZE 64 /* Of the path of a setting. */
@@ -103,6 +103,7 @@ struct ha_settings {
     bool nofailover;
     int32_t failover_priority;
     bool noloadbalance;
+    bool balances_if_delayed;         /* The tag noloadbalance is written as false. */
     bool nosync;                      /* Commits never wait for this node. */
     int32_t sync_priority;            /* Commits prefer nodes with a high one. */
     bool nostream;                    /* It gets its WAL from the archive, if there is one. */

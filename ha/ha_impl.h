@@ -88,6 +88,7 @@ struct ha_ask {
 struct ha_supply {
     uint64_t lsn;          /* Where its WAL ended at the last look. */
     uint64_t hungry_ms;    /* Since when it lacks WAL and gets none; 0: it gets all. */
+    uint64_t contact_ms;   /* When it last had WAL, its primary or a majority; 0: never. */
     uint64_t fed_start_id; /* The newest server that has got WAL, or has lacked none in a stream. */
     struct turn turn;      /* Of such clones. */
     uint64_t clone_epoch;  /* In this epoch it is being cloned for this reason; 0: it is not. */

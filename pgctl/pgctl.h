@@ -341,6 +341,7 @@ struct pg_facts {
     bool replay_blocked;
     bool replay_idle;      /* All WAL on this node is replayed, and the server waits for more. */
     bool replay_delayed;   /* It is held back by recovery_min_apply_delay. */
+    bool has_apply_delay;  /* That parameter is not 0, even if no WAL waits now. */
     bool replay_conflicts; /* It waits for a query. */
     /* The server that is followed has removed WAL that this standby needs next, and the archive
      * does not have it either. */

@@ -116,12 +116,20 @@ enum ha_update_turn {
     HA_UPDATE_RESTARTS,
 };
 
+/* Whether a node has findings with the trait WRONG_ROWS. The numbers are on the wire. */
+enum ha_wrong_rows {
+    HA_ROWS_SOUND,
+    HA_ROWS_ACCEPTED, /* accept_findings names each of them. */
+    HA_ROWS_SUSPECT,
+};
+
 /* What clients meet at a node; see findings/collect/peers.c. Up to 0.2.0 all of it is zero. */
 struct ha_clients {
-    /* Decisions read these two, and never the findings, which may be left out or unknown. */
-    bool are_shut_out; /* It has a finding with SHUTS_OUT. */
-    bool ranks_last;   /* It has one with RANKS_LAST. */
-    bool knows_vip;    /* These three are as in struct pg_clients. */
+    /* Decisions read these three, and never the findings, which may be left out or unknown. */
+    bool are_shut_out;   /* It has a finding with SHUTS_OUT. */
+    bool ranks_last;     /* It has one with RANKS_LAST. */
+    uint32_t wrong_rows; /* enum ha_wrong_rows */
+    bool knows_vip;      /* These three are as in struct pg_clients. */
     char vip[PG_VIP_SIZE];
     char vip_here[PG_VIP_SIZE];
     uint32_t access_sum; /* Of the lines of pg_hba.conf for clients; 0: not known. */

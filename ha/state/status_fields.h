@@ -192,6 +192,7 @@
     X(LATER, UINT, "confirmed.15", confirmed[15])                                         \
     X(LATER, BOOL, "obstacle.stands", clients.are_shut_out)                               \
     X(AT_ONCE, BOOL, "obstacle.lasts", clients.ranks_last)                                \
+    X(AT_ONCE, UINT, "wrong_rows", clients.wrong_rows)                                    \
     X(LATER, BOOL, "vip.known", clients.knows_vip)                                        \
     X(LATER, TEXT, "vip", clients.vip)                                                    \
     X(AT_ONCE, TEXT, "vip.here", clients.vip_here)                                        \

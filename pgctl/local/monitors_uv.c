@@ -40,6 +40,7 @@
 #include "pgctl/local/monitor/replication/pause_uv.h"
 #include "pgctl/local/monitor/replication/receiver_uv.h"
 #include "pgctl/local/monitor/replication/replay_uv.h"
+#include "pgctl/local/monitor/replication/subscriptions_uv.h"
 #include "pgctl/local/monitor/replication/sync_uv.h"
 #include "pgctl/local/monitor/replication/unconfirmed_uv.h"
 #include "pgctl/local/scan/look_uv.h"
@@ -119,6 +120,7 @@ static const struct monitor table[] = {
     {.run = sync_watch},
     {.run = sync_tend, .forget = sync_forget},
     {.run = unconfirmed_watch},
+    {.run = subscriptions_watch, .forget = subscriptions_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = receiver_watch, .waits = BUSY},
     {.run = dynamic_copy_watch, .forget = dynamic_copy_forget, .waits = IN_HASTE | BUSY,
      .every_ms = LOCAL_TICK_MS},
