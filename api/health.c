@@ -67,6 +67,7 @@ void health_query_init(struct health_query *query, const char *path)
     query->replication_state = NULL;
     query->mode_write = false;
     query->new_sessions = false;
+    query->allow_isolated = false;
     query->too_many_tags = false;
     query->tag_count = 0;
 }
@@ -84,6 +85,8 @@ void health_query_add(struct health_query *query, const char *name, const char *
         query->mode_write = text_equal(value, "write");
     } else if (text_equal(name, "new_sessions")) {
         query->new_sessions = query->kind == HEALTH_PRIMARY && text_equal(value, "true");
+    } else if (text_equal(name, "allow_isolated")) {
+        query->allow_isolated = text_equal(value, "true");
     } else if (text_starts_with(name, "tag_")) {
         if (query->tag_count == HEALTH_TAGS_MAX) {
             query->too_many_tags = true;
@@ -125,10 +128,15 @@ static bool is_behind(uint64_t leader_lsn, uint64_t lsn, uint64_t limit_bytes)
     return leader_lsn > lsn && leader_lsn - lsn > limit_bytes;
 }
 
+static bool is_too_isolated(const struct health_query *query, const struct ha_health *health)
+{
+    return health->isolated && !query->allow_isolated;
+}
+
 static bool is_replica(const struct health_query *query, const struct ha_health *health)
 {
     return health->replica && health->running && !health->cut_off && !health->noloadbalance &&
-           !health->lease &&
+           !health->lease && !health->wrong_rows && !is_too_isolated(query, health) &&
            !(query->has_lag &&
              is_behind(health->leader_lsn, health->replayed_lsn, query->lag_bytes)) &&
            (query->replication_state == NULL ||
@@ -203,7 +211,7 @@ uint32_t health_readiness(const struct health_query *query, const struct ha_heal
     if (health->lease) {
         return 200;
     }
-    if (!health->running || !health->streaming ||
+    if (!health->running || !health->streaming || is_too_isolated(query, health) ||
         (!health->cluster_known && health->leader_lsn == 0)) {
         return 503;
     }

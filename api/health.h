@@ -6,7 +6,8 @@
  * need the lease, and a PostgreSQL that is up and writable under it.
  *
  * A replica is not healthy if the primary writes and the replica has received nothing from it for a
- * while. While there is no primary, replicas stay healthy.
+ * while, or if it may have wrong rows. While there is no primary, replicas stay healthy unless they
+ * are isolated.
  */
 #ifndef PGBATON_API_HEALTH_H
 #define PGBATON_API_HEALTH_H
@@ -45,8 +46,9 @@ struct health_query {
     uint64_t lag_bytes;            /* UINT64_MAX: any lag, even if the argument is no number. */
     const char *replication_state; /* NULL: any. Borrowed, as all texts here. */
     bool mode_write;
-    bool new_sessions;  /* The caller asks where to send new sessions, and ends no open ones. */
-    bool too_many_tags; /* There are more tags than HEALTH_TAGS_MAX; the answer is 503. */
+    bool new_sessions;   /* The caller asks where to send new sessions, and ends no open ones. */
+    bool allow_isolated; /* The caller takes data of unknown age. */
+    bool too_many_tags;  /* There are more tags than HEALTH_TAGS_MAX; the answer is 503. */
     uint32_t tag_count;
     struct health_argument tags[HEALTH_TAGS_MAX]; /* Names without "tag_". */
 };

@@ -845,6 +845,13 @@ static const char *or_else(const char *value, const char *otherwise)
     return value != NULL ? value : otherwise;
 }
 
+static bool is_false(const struct node *flag)
+{
+    bool value = true;
+
+    return flag != NULL && node_bool(flag, &value) && !value;
+}
+
 /* What is false as if it were not there is not shown, unless a priority says more about it. */
 static const struct node *published_tags(struct tree *tree, const struct node *tags)
 {
@@ -862,10 +869,7 @@ static const struct node *published_tags(struct tree *tree, const struct node *t
     struct node *shown = tags == NULL || tags->kind != NODE_MAP ? NULL : tree_copy(tree, tags);
 
     for (size_t i = 0; shown != NULL && i < ARRAY_SIZE(flags); i++) {
-        const struct node *flag = tree_child(shown, flags[i].flag);
-        bool value = true;
-
-        if (flag != NULL && node_bool(flag, &value) && !value &&
+        if (is_false(tree_child(shown, flags[i].flag)) &&
             (flags[i].priority == NULL || tree_child(shown, flags[i].priority) == NULL)) {
             (void)tree_remove(shown, flags[i].flag);
         }
@@ -943,6 +947,7 @@ static void fill_in(struct conf *conf, struct tree *tree, struct problems *probl
         &tags->failover_priority, problems);
     settle_priority(
         conf, "tags.nosync", &tags->nosync, "tags.sync_priority", &tags->sync_priority, problems);
+    tags->balances_if_delayed = is_false(tree_child(tags->all, "noloadbalance"));
     check_tag_names(tags->all, problems);
     tags->all = published_tags(tree, tags->all);
 }

@@ -277,7 +277,9 @@ static void add(
         status->in_recovery && (status->replay_stands || candidate->replay_ms >= REPLAY_LONG_MS);
     candidate->lacks_slots = candidates_lacks_slots(ha, status);
     candidate->flawed = peers_find_flawed(ha, node, status);
-    candidate->is_unlike = drift_rank(ha, status) == DRIFT_DIFFERS;
+    candidate->is_suspect = status->clients.wrong_rows >= HA_ROWS_SUSPECT;
+    candidate->is_unlike =
+        drift_rank(ha, status) == DRIFT_DIFFERS || status->clients.wrong_rows == HA_ROWS_ACCEPTED;
     candidate->is_local =
         served != NULL && sites_are_same(ha_site(ha, served->node), status->member.site);
     candidate->priority = status->failover_priority;

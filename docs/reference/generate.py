@@ -251,7 +251,8 @@ def words_of(source: str) -> str:
 def level_of(level: str, traits: str) -> str:
     more = [("OUTAGE|SHUTS_OUT", "wrong on the primary"),
             ("STATE|CAUSE", "wrong while the node is not at work")] if level != "WRONG" else []
-    more.append(("RANKS_LAST", "an equal replica takes over first"))
+    more.append(("RANKS_LAST|WRONG_ROWS", "an equal replica takes over first"))
+    more.append(("WRONG_ROWS", "`/replica` answers 503"))
     return "; ".join([level.lower(), *(text for names, text in more if re.search(names, traits))])
 
 

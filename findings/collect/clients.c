@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "findings/accept.h"
 #include "findings/collect/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
@@ -123,6 +124,27 @@ static void tell_access(const struct ha *ha, struct ha_clients *clients)
     clients->access_sum = found->knows_access ? clients->access_sum | 1 : 0;
 }
 
+/* Nobody can name a finding that was left out, so those in the list decide for it. */
+static enum ha_wrong_rows judge_rows(const struct ha *ha, const struct findings *own)
+{
+    bool is_listed = false;
+    struct finding one;
+
+    if (!findings_have_trait(own, FINDING_WRONG_ROWS)) {
+        return HA_ROWS_SOUND;
+    }
+    for (size_t at = 0; findings_next(own, &at, &one);) {
+        if ((one.traits & FINDING_WRONG_ROWS) == 0) {
+            continue;
+        }
+        if (!accept_names(ha->dynamic.accepted, ha->settings.member.name, &one)) {
+            return HA_ROWS_SUSPECT;
+        }
+        is_listed = true;
+    }
+    return is_listed ? HA_ROWS_ACCEPTED : HA_ROWS_SUSPECT;
+}
+
 void collect_for_peers(const struct ha *ha, const struct findings *own, struct ha_clients *clients)
 {
     const struct pg_clients *found = &ha->facts.clients;
@@ -130,6 +152,7 @@ void collect_for_peers(const struct ha *ha, const struct findings *own, struct h
     clients->are_shut_out = findings_have_trait(own, FINDING_SHUTS_OUT);
     clients->ranks_last =
         findings_have_trait(own, FINDING_RANKS_LAST) || ha->facts.unfit == PG_UNFIT_LACKING;
+    clients->wrong_rows = judge_rows(ha, own);
     clients->knows_vip = found->knows_vip;
     text_copy_cut(clients->vip, sizeof clients->vip, found->vip);
     text_copy_cut(clients->vip_here, sizeof clients->vip_here, found->vip_here);

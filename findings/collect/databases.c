@@ -47,8 +47,11 @@ static const struct {
   /* clang-format on */
 };
 
-void databases_query(uint32_t server_major, uint32_t most, struct text *out)
+/* Bit i of `asked` stands for questions[i]. */
+static void add_query(uint32_t asked, uint32_t most, struct text *out)
 {
+    const char *joint = "";
+
     text_addf(
         out,
         "SELECT code, subject, CASE WHEN place = %u THEN total - place ELSE 0 END"
@@ -57,15 +60,37 @@ void databases_query(uint32_t server_major, uint32_t most, struct text *out)
         " pg_catalog.count(*) OVER (PARTITION BY code) AS total FROM (",
         most);
     for (size_t i = 0; i < ARRAY_SIZE(questions); i++) {
-        if (questions[i].code != FINDING_COLLATION_CHANGED ||
-            pg_has_collation_version(server_major)) {
+        if ((asked & (UINT32_C(1) << i)) != 0) {
             text_addf(
                 out, "%sSELECT %zu, s::pg_catalog.text COLLATE \"C\" FROM (SELECT %s) AS one (s)",
-                i == 0 ? "" : " UNION ALL ", i, questions[i].query);
+                joint, i, questions[i].query);
+            joint = " UNION ALL ";
         }
     }
     text_addf(
         out, ") AS found (code, subject)) AS counted WHERE place <= %u ORDER BY code, place", most);
+}
+
+static uint32_t bit_of(enum finding_code code)
+{
+    uint32_t bit = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(questions); i++) {
+        bit |= questions[i].code == code ? UINT32_C(1) << i : 0;
+    }
+    return bit;
+}
+
+void databases_query(uint32_t server_major, uint32_t most, struct text *out)
+{
+    const bool has_versions = pg_has_collation_version(server_major);
+
+    add_query(has_versions ? UINT32_MAX : ~bit_of(FINDING_COLLATION_CHANGED), most, out);
+}
+
+void databases_standby_query(uint32_t most, struct text *out)
+{
+    add_query(bit_of(FINDING_PAGES_DAMAGED), most, out);
 }
 
 bool databases_read(

@@ -132,8 +132,12 @@ void damage_note_unobserved(struct ha *ha); /* It is stopped for that. */
 void supply_tick(struct ha *ha);
 /* True if the primary writes, but this replica has received nothing from it for a while. */
 bool supply_is_cut_off(const struct ha *ha, uint64_t now_ms);
-/* True if clients should not read here: it is cut off, or it lacks WAL and has never got any. */
+/* True if clients should not read here: it is cut off, it has diverged from the primary, or it
+ * lacks WAL and has never got any. */
 bool supply_is_stale(const struct ha *ha, uint64_t now_ms);
+/* True if it cannot know how old its data are: for 30 s it has had no WAL, no primary or standby
+ * leader, and no majority of the voters. */
+bool supply_is_isolated(const struct ha *ha, uint64_t now_ms);
 /* True if this replica wants to be cloned, because it needs WAL that the
  * primary has removed, or its files are damaged. */
 bool supply_wishes(const struct ha *ha);

@@ -3,7 +3,8 @@
  *
  * A replica that gets none while the primary writes answers reads with old data: it is no longer
  * healthy. While there is no primary nobody gets any, and the replicas go on serving reads. In a
- * standby cluster the replicas are measured against their leader.
+ * standby cluster the replicas are measured against their leader. A replica that is isolated cannot
+ * know whether a primary writes, so it is healthy only for a limited time.
  *
  * If the primary has removed WAL that a replica needs, nothing but a new copy helps. The replica
  * holds nothing that the primary lacks, so it is cloned without being asked. One node at a time
@@ -22,6 +23,8 @@
 #include "ha/member/member.h"
 
 #define STARVED_MS 10000 /* Statuses and facts are a second old, and a receiver may reconnect. */
+
+#define ISOLATED_MS 30000
 
 #define FIRST_STATUS_MS 2000 /* By then a new daemon has heard where the primary's WAL ends. */
 
@@ -190,6 +193,37 @@ static bool is_fed(const struct ha *ha)
     return (is_served && (has_more || !lacks_wal(ha))) || (facts->restores_wal && has_more);
 }
 
+/* A former primary that is cut off together with this replica is frozen or stopped by now. */
+static bool hears_primary(const struct ha *ha)
+{
+    const struct ha_status *primary = ha_fresh_status(ha, cluster_grantee(&ha->cluster));
+
+    return primary != NULL && !ha_is_granted(ha) && primary->state == HA_STATE_RUNNING &&
+           (primary->writable || ha->cluster.last.standby);
+}
+
+static bool hears_majority(const struct ha *ha)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_raft_member *member = &ha->raft.members[i];
+
+        count += member->voter && ha_is_connected(ha, member->id);
+    }
+    return 2 * count > ha_count_voters(ha);
+}
+
+/* A receiver says that it streams for a minute after its link is gone, so only new WAL counts. */
+static bool has_contact(const struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const bool has_more = ha->supply.lsn != 0 && facts->position.lsn > ha->supply.lsn;
+
+    return (has_more && (pg_is_streaming(facts) || facts->restores_wal)) || hears_primary(ha) ||
+           hears_majority(ha);
+}
+
 void supply_tick(struct ha *ha)
 {
     struct ha_supply *supply = &ha->supply;
@@ -201,6 +235,9 @@ void supply_tick(struct ha *ha)
     }
     if (is_fed(ha)) {
         supply->fed_start_id = ha->facts.start_id;
+    }
+    if (has_contact(ha)) {
+        supply->contact_ms = ha->now_ms;
     }
     supply->lsn = ha->facts.position.lsn;
     if (damage_holds(ha) || ha->facts.writable) { /* What serves as the primary was a good copy. */
@@ -225,8 +262,17 @@ bool supply_is_stale(const struct ha *ha, uint64_t now_ms)
     const bool cannot_know = time_since(now_ms, ha->start_ms) < FIRST_STATUS_MS &&
                              ha_fresh_status(ha, cluster_grantee(&ha->cluster)) == NULL;
 
+    /* A replica that has diverged may be ahead of the primary, so it does not seem to lack WAL. */
     return supply_is_cut_off(ha, now_ms) || (cannot_know && !was_fed) ||
+           ha->standby.diverged_epoch != 0 ||
            (ha->supply.hungry_ms != 0 && (facts->wal_missing || !was_fed));
+}
+
+/* A new daemon does not know for how long this has lasted, so a restart grants no new period. */
+bool supply_is_isolated(const struct ha *ha, uint64_t now_ms)
+{
+    return ha->supply.contact_ms == 0 ? time_since(now_ms, ha->start_ms) >= FIRST_STATUS_MS
+                                      : time_since(now_ms, ha->supply.contact_ms) >= ISOLATED_MS;
 }
 
 bool supply_wishes(const struct ha *ha)

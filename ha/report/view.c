@@ -40,6 +40,23 @@ static uint64_t leader_lsn(const struct ha *ha)
     return u64_max(candidates_last_lsn(ha), primary == NULL ? 0 : primary->position.lsn);
 }
 
+static bool is_suspect(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *status = ha_known_status(ha, node);
+
+    return status != NULL && status->clients.wrong_rows >= HA_ROWS_SUSPECT;
+}
+
+/* A clone inherits the doubts of the primary, and then no node has better rows. A primary of an
+ * older version does not tell its own. Without a primary, the last word of the last one counts. */
+static bool has_worse_rows(const struct ha *ha)
+{
+    const uint64_t primary = ha->cluster.last.node;
+
+    return is_suspect(ha, ha->self) && (primary == ha->self || !is_suspect(ha, primary)) &&
+           leader_all_have_level(ha, CLUSTER_LEVEL_SAFE_DEFAULTS);
+}
+
 void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -77,7 +94,10 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .sync_standby = is_waited_for && !sync_is_quorum(ha),
         .quorum_standby = is_waited_for && sync_is_quorum(ha),
         .cut_off = supply_is_stale(ha, now_ms),
-        .noloadbalance = ha->settings.noloadbalance,
+        .isolated = supply_is_isolated(ha, now_ms),
+        .wrong_rows = has_worse_rows(ha),
+        .noloadbalance = ha->settings.noloadbalance ||
+                         (facts->has_apply_delay && !ha->settings.balances_if_delayed),
         /* A daemon that has just started has not applied its log yet. */
         .pause_wanted = ha->dynamic.pause || (ha->cluster.pause_index == 0 && pause_is_set(ha)),
         .paused = ha->cluster.pause_index != 0 &&

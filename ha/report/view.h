@@ -30,8 +30,10 @@ struct ha_health {
     bool streaming;
     bool sync_standby;   /* Commits wait for this node. */
     bool quorum_standby; /* They wait for some of several nodes, and this is one of them. */
-    bool cut_off; /* The primary writes, but this replica has received nothing for a while. */
-    bool noloadbalance;
+    bool cut_off;       /* The primary writes, but this replica has received nothing for a while. */
+    bool isolated;      /* See supply_is_isolated(). */
+    bool wrong_rows;    /* It may have wrong rows, and the primary is sound. */
+    bool noloadbalance; /* The tag is set, or recovery_min_apply_delay implies it. */
     bool pause_wanted;  /* Dynamic `pause`. */
     bool paused;        /* Nothing happens here by itself, and a primary needs no lease. */
     bool cluster_known; /* A leader was heard within `ttl`. */

@@ -140,16 +140,38 @@ enum choose_why_not choose_judge(
     UNREACHABLE();
 }
 
+/* A node that may have wrong rows comes last. That must not help one that would serve no client. */
+static bool comes_last(const struct choose_input *input, const struct choose_candidate *candidate)
+{
+    bool has_suspect = false;
+
+    if (candidate->old_primary && input->prefers_old) {
+        return false;
+    }
+    for (uint32_t i = 0; i < input->count; i++) {
+        has_suspect |= input->candidates[i].is_suspect;
+    }
+    return candidate->is_suspect || (candidate->flawed && has_suspect);
+}
+
 /* True if `a` is to be preferred to `b`. Of equal nodes neither is. */
 static bool is_preferred(
     const struct choose_input *input, const struct choose_candidate *a,
     const struct choose_candidate *b)
 {
+    const bool is_a_last = comes_last(input, a);
+    const bool is_b_last = comes_last(input, b);
+
     if (a->failed != b->failed) {
         return b->failed;
     }
     if (a->marker_epoch != b->marker_epoch) {
         return a->marker_epoch > b->marker_epoch;
+    }
+    /* In a planned change either node gets all WAL, so its position of this moment matters less. */
+    if (is_a_last != is_b_last &&
+        (input->moment != CHOOSE_REVOKED || a->position.lsn == b->position.lsn)) {
+        return is_b_last;
     }
     /* If two nodes have all that a stopped primary wrote, neither of them has more. */
     if (a->position.lsn != b->position.lsn && input->moment != CHOOSE_STOPPED) {

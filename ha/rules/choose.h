@@ -110,7 +110,8 @@ struct choose_candidate {
     uint64_t replay_ms;  /* See replay_left_ms(). */
     bool lacks_slots;    /* Subscribers of a logical slot could not go on there. */
     bool flawed;         /* As the primary it would keep clients out; see peers_find_flawed(). */
-    bool is_unlike;      /* It may sort text in another way than the primary; see drift_rank(). */
+    bool is_suspect;     /* It may have wrong rows, and nobody has accepted that. */
+    bool is_unlike;      /* That is accepted, or it differs from the primary; see drift_rank(). */
     bool is_local;       /* It is in the site of the last primary that served. */
     int32_t priority;
     enum choose_why_not why_not; /* Result. */

@@ -77,7 +77,8 @@ static const char status_query[] =
     " ANY ('{walwrite,walsync,walinitwrite,walinitsync,walinsert}'::pg_catalog.text[]))"
     " AS flush_waits,"
     " (SELECT pg_catalog.count(*) FROM process WHERE backend_type OPERATOR(pg_catalog.=)"
-    " ANY ('{client backend,walsender}'::pg_catalog.text[])) AS sessions)"
+    " ANY ('{client backend,walsender}'::pg_catalog.text[])) AS sessions,"
+    " pg_catalog.current_setting('recovery_min_apply_delay') OPERATOR(pg_catalog.<>) '0' AS delays)"
     " SELECT server.*, sender.* FROM server LEFT JOIN ("
     "SELECT p.application_name, pg_catalog.pg_get_userbyid(p.usesysid),"
     " pg_catalog.host(p.client_addr), s.state, s.sync_state, s.sync_priority,"
@@ -95,7 +96,7 @@ static const char status_query[] =
  * Any role may write itself a lower synchronous_commit into pg_db_role_setting. A value may have
  * hundreds of MB. So one that needs much room is not read, and counts as a lower one.
  *
- * A subscription has `off` by default, and tells its publisher of rows that no standby has.
+ * A subscription with a lower one tells its publisher of rows that no standby has.
  *
  * This is no part of the status query, because every user can make readers of a table wait.
  */
@@ -205,6 +206,7 @@ enum column {
     COLUMN_WAITING_XID,
     COLUMN_FLUSH_WAITS,
     COLUMN_SESSIONS,
+    COLUMN_APPLY_DELAY,
     COLUMN_REPLICA_NAME,
     COLUMN_REPLICA_USER,
     COLUMN_REPLICA_ADDRESS,
@@ -411,6 +413,7 @@ static void read_server(struct reader *reader, struct facts_pq *memory, struct p
     memory->receiver_pid = (int32_t)read_number(reader, COLUMN_RECEIVER_PID, 0, INT32_MAX);
     memory->conninfo_in_effect = read_bool(reader, COLUMN_CONNINFO);
     facts->restores_wal = read_bool(reader, COLUMN_RESTORES);
+    facts->has_apply_delay = read_bool(reader, COLUMN_APPLY_DELAY);
     memory->conf_load_wall_ms = read_time(reader, COLUMN_CONF_LOAD_TIME);
 
     memory->wal_waits = read_wal_waits(reader);

@@ -637,7 +637,7 @@ static void test_settings_that_harm_only_a_later_standby_are_told(void **state)
 
 /* --- On rows made up here, in the order of the query's columns --- */
 
-#define COLUMNS 29
+#define COLUMNS 30
 
 static const char *const standby_row[COLUMNS] = {
     "t",
@@ -661,6 +661,7 @@ static const char *const standby_row[COLUMNS] = {
     NULL,
     "f",
     "3",
+    "t",
     NULL,
     NULL,
     NULL,
@@ -691,6 +692,7 @@ static void test_what_is_replayed_counts_when_less_is_received(void **state)
     assert_int_equal(memory.conf_load_wall_ms, 1700000000001);
     assert_int_equal(memory.receiver_pid, 4711);
     assert_true(facts.restores_wal);
+    assert_true(facts.has_apply_delay);
     assert_int_equal(facts.replica_count, 0);
     /* Not ours to know. */
     assert_true(facts.writable);
@@ -837,10 +839,10 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
 
         memcpy(row, standby_row, sizeof standby_row);
         (void)snprintf(names[i], sizeof names[i], "n%u", i);
-        row[21] = names[i];
-        row[23] = "10.0.0.1";
-        row[26] = "2";
-        row[27] = "0/3000000";
+        row[22] = names[i];
+        row[24] = "10.0.0.1";
+        row[27] = "2";
+        row[28] = "0/3000000";
     }
     test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
     assert_int_equal(facts.replica_count, PG_REPLICAS_MAX);
@@ -850,7 +852,7 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
     assert_int_equal(facts.replicas[15].sync_priority, 2);
     assert_int_equal(facts.replicas[15].flushed_lsn, 0x3000000);
     /* A bad cell is found in a later row, too. */
-    cells[5 * COLUMNS + 26] = "many";
+    cells[5 * COLUMNS + 27] = "many";
     assert_int_equal(facts_pq_read(&memory, &result, &facts, &err), STATUS_INVALID);
 }
 

@@ -31,14 +31,16 @@ void databases_watch(struct local *local)
     char query[DATABASES_QUERY_SIZE];
     struct text text;
 
-    if (local->facts.in_recovery) {
-        return; /* The primary says it for all. */
-    }
     /* The status query waits behind this one. Before version 15, statistics can take seconds. */
     text_init(&text, query, sizeof query);
     text_add(&text, "SET LOCAL lock_timeout = '100ms'; SET LOCAL statement_timeout = '500ms'; ");
-    /* One subject for each code is enough to send somebody there, and keeps a status small. */
-    databases_query(local->data_version, 1, &text);
+    if (local->facts.in_recovery) {
+        /* The primary says the rest for all. An accepted database must not hide the next one. */
+        databases_standby_query(FINDINGS_ALIKE, &text);
+    } else {
+        /* One subject for each code is enough to send somebody there, and keeps a status small. */
+        databases_query(local->data_version, 1, &text);
+    }
     ASSERT(!text_overflowed(&text));
     (void)watch_ask(local, query, on_answer);
 }

@@ -1,5 +1,5 @@
 /*
- * pgctl/local/monitor/health/databases_uv.h - asks the primary what findings/collect/databases.h
+ * pgctl/local/monitor/health/databases_uv.h - asks the server what findings/collect/databases.h
  * wants to know. It reads only shared catalogues, so it logs in to no other database.
  */
 #ifndef PGBATON_PGCTL_LOCAL_MONITOR_HEALTH_DATABASES_UV_H
