@@ -665,7 +665,8 @@ ROW(ONLY_VOTE, DURABILITY, WARNING, 0,
     "start the others")
 ROW(SLOT_NOT_COPIED, DURABILITY, WARNING, 0,
     "a failover loses the logical slot \"{*slot}\"",
-    "drop it if nobody reads it, because it keeps WAL; or add it to `slots`, or to ignore_slots")
+    "a new slot is copied to the replicas after a minute, and the log says why another is not; drop "
+    "it if nobody reads it, because it keeps WAL, or add it to `slots` or to ignore_slots")
 ROW(SLOT_COPY_UNREADY, DURABILITY, WARNING, 0,
     "a failover to it would lose a logical slot, because its copy is not ready yet", "{advice}")
 ROW(SLOT_COPY_NEEDS_UPGRADE, DURABILITY, WARNING, 0,

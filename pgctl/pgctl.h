@@ -401,12 +401,15 @@ struct pg_facts {
     bool set_read_only;      /* ALTER SYSTEM has set default_transaction_read_only. */
     /* A standby has read a logical slot of its primary. The copy takes effect with a restart. */
     bool slots_wait;
-    bool slots_full;              /* A slot could not be made: max_replication_slots is reached. */
-    bool slots_ready;             /* All copies of logical slots can be used. */
-    bool slots_unready;           /* A failover to this standby would lose a logical slot. */
+    bool slots_full;    /* A slot could not be made: max_replication_slots is reached. */
+    bool slots_ready;   /* All copies of logical slots can be used. */
+    bool slots_unready; /* A failover to this standby would lose a logical slot. */
+    /* All slots that this standby lacks, or that this primary has, are ordinary and unread. */
+    bool slots_idle;
+    bool slots_need_feedback; /* Slots that the settings do not name need hot_standby_feedback. */
     char lone_slot[PG_NAME_SIZE]; /* A logical slot that only this primary has; or "". */
-    /* A checksum of the names of the slots with `failover` that this primary has, or that this
-     * standby has found on its upstream; 0: there are none. */
+    /* A checksum of the names of the logical slots outside the settings that this primary
+     * has, or that this standby has found on its upstream; 0: there are none. */
     uint32_t failover_slots;
     bool has_failover_slots; /* This server has such slots, or copies of them. */
     /* A STOPPED primary: a slot in its files of which replicas get no copy, so that a failover
@@ -671,6 +674,9 @@ struct pg_slots {
     struct pg_position unarchived; /* For a standby: what the facts of its primary say. */
     uint32_t failover_slots;       /* The same. */
     bool is_primary_away;          /* No other node is known to be writable. */
+    bool needs_feedback;  /* The copies of the primary's slots need hot_standby_feedback. */
+    bool copies_ordinary; /* All members know pgctl/slot_care.h. */
+    bool is_change_due;   /* A switchover waits, so new slots are copied at once. */
     /* The slot names of the members that never stream from this server, itself among them. */
     uint32_t slotless_count;
     char slotless[PG_STANDBYS_MAX][PG_NAME_SIZE];

@@ -71,6 +71,11 @@ static bool is_past_the_end(
     return input->clean_end && candidate->position.lsn > input->last_lsn + WAL_PAGE_BYTES;
 }
 
+static bool lacks_read_slots(const struct choose_candidate *candidate)
+{
+    return candidate->lacks_slots && !candidate->slots_idle;
+}
+
 /* A standby that streams from the primary, or did when that one stopped. */
 static enum choose_why_not judge_standby(
     const struct choose_input *input, const struct choose_candidate *candidate)
@@ -99,7 +104,7 @@ static enum choose_why_not judge_standby(
     if (input->streams_refused) {
         return CHOOSE_NO_FOLLOWER;
     }
-    return candidate->lacks_slots ? CHOOSE_NO_SLOTS : CHOOSE_ELIGIBLE;
+    return lacks_read_slots(candidate) ? CHOOSE_NO_SLOTS : CHOOSE_ELIGIBLE;
 }
 
 static enum choose_why_not judge_pledge(
@@ -184,11 +189,14 @@ static bool is_preferred(
     if (a->old_primary != b->old_primary) {
         return a->old_primary == input->prefers_old;
     }
-    if (a->lacks_slots != b->lacks_slots) {
-        return b->lacks_slots;
+    if (lacks_read_slots(a) != lacks_read_slots(b)) {
+        return lacks_read_slots(b);
     }
     if (a->flawed != b->flawed) {
         return b->flawed;
+    }
+    if (a->lacks_slots != b->lacks_slots) {
+        return b->lacks_slots;
     }
     if (a->is_unlike != b->is_unlike) {
         return b->is_unlike;

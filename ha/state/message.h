@@ -288,6 +288,8 @@ struct ha_status {
     char lone_slot[PG_NAME_SIZE]; /* As in struct pg_facts. */
     bool has_failover_slots;      /* The same. */
     uint64_t failover_slots;      /* The same. */
+    bool slots_idle;              /* The same. */
+    bool slots_spare_feedback;    /* None of `failover_slots` needs hot_standby_feedback. */
     /* Of the primary: what each member, by its place in the member table, had on disk when
      * `position` was read; 0: not known. */
     uint64_t confirmed[CLUSTER_MEMBERS_MAX];
