@@ -4,7 +4,8 @@
  * tests/releases/REVISION/stored.tar.gz has the files of three nodes after a power cut, and
  * stored.json has what these nodes said over HTTP just before. The tests read the files with the
  * code of today, and compare. alone.tar.gz and alone.json are the same after a shutdown in which
- * the primary took the votes, and upgraded.tar.gz and upgraded.json after a major upgrade.
+ * the primary took the votes, owed.* after a stop that left WAL for the next start to archive, and
+ * upgraded.* after a major upgrade.
  */
 #include <jansson.h>
 #include <spawn.h>
@@ -18,6 +19,7 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "base/when.h"
+#include "cli/kit/swap_sys.h"
 #include "ha/events/event_msgpack.h"
 #include "ha/events/story.h"
 #include "ha/state/command_msgpack.h"
@@ -35,6 +37,9 @@
 
 /* The first level that takes votes, and that stores events and an earlier history. */
 #define LEVEL_ALONE 6
+
+/* The first release with the files `unarchived-command` and `former-clusters`. */
+#define RELEASE_0_7_0 "646dc439"
 
 /* One node of a release. */
 struct stored {
@@ -191,6 +196,23 @@ static void check_since(uint64_t level, const char *recording, void (*check)(con
         json_decref(said);
     }
     assert_int_not_equal(count, 0);
+}
+
+/* The same for this release and each later one. */
+static void check_from(
+    const char *first, const char *recording, void (*check)(const struct stored *))
+{
+    char list[1024];
+    char *rest;
+    const char *revision;
+    struct err err;
+
+    test_ok(file_read(FOLDER "/list.txt", list, sizeof list, NULL, &err), &err);
+    rest = strstr(list, first);
+    assert_non_null(rest);
+    while ((revision = strtok_r(rest, "\n", &rest)) != NULL) {
+        check_release(revision, recording, check);
+    }
 }
 
 static void check_all(void (*check)(const struct stored *))
@@ -509,6 +531,23 @@ static void the_history_from_before_a_major_upgrade_is_still_known(void **unused
     check_since(LEVEL_ALONE, "upgraded", check_earlier_history);
 }
 
+static void check_former_cluster(const struct stored *stored)
+{
+    const uint32_t number = (uint32_t)(get_id(stored->said, "former_cluster_id") >> 32);
+    struct swap_formers formers;
+    struct err err;
+
+    test_ok(swap_read_formers(stored->store_dir, &formers, &err), &err);
+    assert_true(swap_is_former(&formers, number));
+    assert_false(swap_is_former(&formers, number + 1));
+}
+
+static void the_cluster_from_before_a_major_upgrade_is_still_known(void **unused)
+{
+    (void)unused;
+    check_from(RELEASE_0_7_0, "upgraded", check_former_cluster);
+}
+
 /* --- The files about a data directory. --- */
 
 static void check_record(const struct stored *stored)
@@ -585,6 +624,32 @@ static void unarchived_wal_and_lost_transactions_are_still_known(void **unused)
 {
     (void)unused;
     check_all(check_wal_notes);
+}
+
+/* The daemon takes the command only together with a note for its own data directory. */
+static void check_owed_wal(const struct stored *stored)
+{
+    const uint64_t data_dir_id = get_id(stored->state, "postgresql.data_dir");
+    const uint64_t segment_bytes = UINT64_C(16) << 20;
+    struct pg_position oldest;
+    char gap[64];
+    char *command = NULL;
+    struct err err;
+
+    test_ok(files_read_unarchived(&stored->files, data_dir_id, &oldest, gap, &err), &err);
+    assert_int_equal(oldest.timeline, 1);
+    assert_int_equal(
+        oldest.lsn / segment_bytes, strtoull(&get_text(stored->said, "segment")[16], NULL, 16));
+    test_ok(files_read_owed_command(&stored->files, &command, &err), &err);
+    assert_non_null(command);
+    assert_string_equal(command, get_text(stored->said, "archive_command"));
+    free(command);
+}
+
+static void wal_that_a_stop_has_left_to_the_next_start_keeps_its_command(void **unused)
+{
+    (void)unused;
+    check_from(RELEASE_0_7_0, "owed", check_owed_wal);
 }
 
 static void check_history_copy(const struct stored *stored)
@@ -666,8 +731,10 @@ int main(void)
         cmocka_unit_test(a_store_whose_votes_are_taken_opens_whole),
         cmocka_unit_test(events_and_losses_are_still_known),
         cmocka_unit_test(the_history_from_before_a_major_upgrade_is_still_known),
+        cmocka_unit_test(the_cluster_from_before_a_major_upgrade_is_still_known),
         cmocka_unit_test(a_data_directory_keeps_its_record_and_its_high_water_mark),
         cmocka_unit_test(unarchived_wal_and_lost_transactions_are_still_known),
+        cmocka_unit_test(wal_that_a_stop_has_left_to_the_next_start_keeps_its_command),
         cmocka_unit_test(an_emptied_history_file_is_restored_from_the_copy_of_the_release),
         cmocka_unit_test(a_volume_that_the_release_has_noted_is_missed),
     };

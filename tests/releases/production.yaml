@@ -15,6 +15,8 @@
 - {command: dsn --all, read: words, pattern: 'host=|target_session_attrs=\S+|keepalives\w*='}
 - {command: dsn --all --driver jdbc, read: words, pattern: '^jdbc:postgresql://|[?&]\w+='}
 - {command: dsn --all --sslrootcert /etc/ca.crt, read: words, pattern: 'ssl\w+=\S+'}
+- {command: dsn --via vip, statuses: [1]}  # This cluster has neither.
+- {command: dsn --via pgbouncer, statuses: [1]}
 - {command: support --no-logs -o $folder/support.txt, at: primary, changes: true}
 
 # TLS. Clients have stored the certificate of the authority, so each of its lines counts.
@@ -74,6 +76,8 @@
 - {command: restore --to $now --check, at: replica, statuses: [1]}
 - {command: restore --to $now --check --stanza demo, at: primary}
 - {command: restore --list-drops --since $now, at: primary, changes: true}
+- {command: "restore --list-drops --since '1 second ago'", at: primary, changes: true}
+- {command: restore --list-changes no_such_table --since $now, at: primary, statuses: [1]}
 - command: restore --to latest --into $folder/$primary/postgres/one --database postgres --port 15502
   at: primary
   changes: true

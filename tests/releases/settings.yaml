@@ -115,3 +115,6 @@ the keys for a second password, and for the reach of backups:
         superuser: {next_password: the-next-one}
         replication: {next_password: the-next-one}
   dcs: {auto_backup: {keep_days: 7, allow_gap: true}, pgbouncer_nodes: []}
+the key for logins at the VIP:
+  since: 646dc439
+  file: {vip_hold_logins: true}

@@ -53,6 +53,8 @@
 - {request: "GET /read-only-quorum", to: primary, statuses: [200, 503]}
 - {request: "GET /replica?replication_state=streaming", to: replica, statuses: [200, 503]}
 - {request: "GET /readiness?lag=1GB&mode=write", to: replica, statuses: [200, 503]}
+- {request: "GET /primary?new_sessions=true", to: primary, statuses: [200, 503]}
+- {request: "GET /primary?new_sessions=true", to: replica, statuses: [200, 503]}
 - {request: HEAD /primary, to: primary}
 - {request: OPTIONS /primary, to: primary}
 - {request: OPTIONS /replica, to: primary, statuses: [503]}
@@ -63,6 +65,9 @@
   then: the replica is the primary
   read: words
   pattern: Successfully switched over to
+- command: switchover demo --candidate $replica --defer 30 --force
+  changes: true
+  then: the replica is the primary
 - command: failover demo --candidate $replica --force
   changes: true
   then: the replica is the primary
@@ -134,6 +139,7 @@
 - {command: dsn -m $replica, read: words, pattern: 'host=|port=5432'}
 - {command: ok-to-stop $replica}
 - {command: ok-to-stop $primary --wait --timeout 30}
+- {command: ok-to-stop $primary --wait --defer 30}
 - {command: help switchover, read: words, pattern: --candidate}
 - {command: version, read: words, pattern: ^pgbatonctl version}
 - {command: version demo $replica, read: words, pattern: PostgreSQL 1}

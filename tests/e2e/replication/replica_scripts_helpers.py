@@ -19,12 +19,10 @@ MAKES_IT = 'set -e\nmkdir -m 700 "$datadir"\ncopy "$datadir"\ntouch "$datadir/by
 MOVES_IT = 'set -e\nnew=$datadir.new\ncopy "$new"\ntouch "$new/by_script"\nmv "$new" "$datadir"'
 ENTERS_IT = 'cd "$datadir"\nrm -rf ./*/ ./*\ncopy . && touch by_script'
 
-# The releases with which each script works.
 SCRIPTS = {
-    "makes the directory": (MAKES_IT, {"8b6b8be8", "dccefd6d", "63fb905d", "3e6ab38b"}),
-    "moves onto the directory": (MOVES_IT, {"8b6b8be8", "dccefd6d", "63fb905d", "3e6ab38b"}),
-    "ignores that cd fails": (
-        ENTERS_IT, {"8dcf003", "be2ee98", "fcc3b0b5", "dccefd6d", "63fb905d", "3e6ab38b"}),
+    "makes the directory": MAKES_IT,
+    "moves onto the directory": MOVES_IT,
+    "ignores that cd fails": ENTERS_IT,
 }
 
 

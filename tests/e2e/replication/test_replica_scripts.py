@@ -12,11 +12,11 @@ from replica_scripts_helpers import (
 
 @pytest.mark.parametrize("script", [
     pytest.param(name, marks=() if text == MAKES_IT else pytest.mark.long)
-    for name, (text, _) in SCRIPTS.items()
+    for name, text in SCRIPTS.items()
 ])
 def test_a_script_in_the_working_directory_makes_a_replica(script):
     lab = BareLab(names=("n1", "n2"))
-    with cloned_by(SCRIPTS[script][0], lab) as node:
+    with cloned_by(SCRIPTS[script], lab) as node:
         reinit_by_script(lab, node)
 
 

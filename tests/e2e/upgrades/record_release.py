@@ -2,7 +2,7 @@
 
 Builds a release, lets it run, and records in tests/releases/REVISION what it stores, answers and
 takes. A revision that is new is added to tests/releases/list.txt. It needs root, like every lab.
-The parts are stored, alone, upgraded, usage, production, keys and settings.
+The parts are stored, alone, owed, upgraded, usage, production, keys and settings.
 """
 
 import contextlib
@@ -23,7 +23,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
 import release_settings  # noqa: E402
 from lab import PATIENCE, ROOT, Lab, clean_environment  # noqa: E402
 from name_server import DOMAIN, NameServer  # noqa: E402
-from release import FIRST_WITH_BACKUPS, FOLDER, RELEASES, Release, run, switch  # noqa: E402
+from release import (  # noqa: E402
+    FIRST_WITH_BACKUPS, FIRST_WITH_OWED_WAL, FOLDER, RELEASES, Release, run, switch)
 from release_production import production_lab  # noqa: E402
 from release_usage import Step, User  # noqa: E402
 
@@ -199,6 +200,35 @@ def record_alone(release: Release) -> None:
         write(release, "alone", said)
 
 
+def record_owed(release: Release) -> None:
+    """The only node stops for a reboot, and leaves its last WAL for the next start to archive."""
+    if not release.is_since(FIRST_WITH_OWED_WAL):
+        return
+    with release.lab({"hand_over_archiving": True}, names=("n1",)) as lab:
+        node = lab.nodes["n1"]
+        command = f"test ! -e {node.home}/away && cp %p '{node.home}/Zürich-%f'"
+        parameters = {"archive_mode": "on", "archive_command": command}
+        node.change_settings({"postgresql": {"parameters": parameters}})
+        systemctl = lab.dir / "systemctl"
+        systemctl.write_text("#!/bin/sh\necho '7 reboot.target start waiting'\n")
+        systemctl.chmod(0o755)
+        path = f"{lab.dir}:{clean_environment()['PATH']}"
+        lab.environment = lab.environment | {"INVOCATION_ID": "0123", "PATH": path}
+        lab.start()
+        lab.wait_until_healthy()
+        lab.sql("n1", "SELECT pg_create_restore_point('first'), pg_switch_wal()")
+        lab.wait_for(lambda: list(node.home.glob("Zürich-*")), "the first segment")
+        lab.wait_for((node.raft / "unarchived").exists, "the note about the archive")
+        (node.home / "away").touch()  # Else PostgreSQL would archive the last segment itself.
+        [(segment,)] = lab.sql("n1", "SELECT pg_walfile_name(pg_create_restore_point('last'))")
+        said = {"archive_command": command, "segment": segment, "states": {"n1": lab.state("n1")}}
+        lab.stop_daemon("n1")
+        assert (node.raft / "unarchived-command").exists()
+        assert not (node.home / f"Zürich-{segment}").exists()
+        pack(release, "owed", lab, ("raft/unarchived", "raft/unarchived-command"))
+        write(release, "owed", said)
+
+
 def upgrade_postgresql(release: Release, lab: Lab, name: str) -> None:
     """The node has no systemd, so the command tells when to stop the daemon, and to start it."""
     found = subprocess.check_output([ROOT / "tests/get-postgres.sh", NEWER_POSTGRESQL], text=True)
@@ -237,9 +267,10 @@ def record_upgraded(release: Release) -> None:
         lab.nodes["n1"].change_settings({"raft": {"partner_addrs": None}})
         lab.wait_until_healthy()
         history = lab.rest("n1", "/history")[1]
+        said = {"history": history, "former_cluster_id": lab.state("n1")["raft"]["cluster_id"]}
         upgrade_postgresql(release, lab, "n1")
-        pack(release, "upgraded", lab, ("raft/history.json",))
-        write(release, "upgraded", {"history": history, "states": {"n1": lab.state("n1")}})
+        pack(release, "upgraded", lab, ("raft/history.json", "raft/former-clusters"))
+        write(release, "upgraded", said | {"states": {"n1": lab.state("n1")}})
 
 
 def take_steps(release: Release, user: User, name: str) -> list[Step]:
@@ -325,6 +356,7 @@ def main(arguments: list[str]) -> None:
     parts = {
         "stored": record_stored,
         "alone": record_alone,
+        "owed": record_owed,
         "upgraded": record_upgraded,
         "usage": record_usage,
         "production": record_production,

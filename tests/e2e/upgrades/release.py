@@ -81,6 +81,8 @@ WITH_SOURCES = [release for release in RELEASES if release.is_since(FIRST_WITH_S
 # The first one with `pgbouncer enable`, `secrets rotate`, `settings set` and `backup test`.
 FIRST_WITH_CHORES = "3e6ab38b"
 WITH_CHORES = [release for release in RELEASES if release.is_since(FIRST_WITH_CHORES)]
+# The first one that leaves WAL for its next start to archive, in `unarchived-command`.
+FIRST_WITH_OWED_WAL = "646dc439"
 
 
 def long_unless_newest(releases: list[Release]) -> list[Any]:

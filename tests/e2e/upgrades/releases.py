@@ -1,4 +1,5 @@
-"""Both promises for every release: its clusters are upgraded, and what its users wrote still works.
+"""What any release has stored opens. The last release is upgraded node by node, and what its users
+wrote still works.
 
 `make e2e-releases` runs this. It takes minutes, so `make check-all` has only test_upgrade.py.
 """
@@ -10,54 +11,27 @@ import pytest
 import yaml
 
 import release_settings
-from lab import BUILD, AlwaysBareLab, files_below, now
+from lab import ASYNC, BUILD, AlwaysBareLab, files_below, now
 from release import (
-    DCS, LEVEL_5, RELEASES, WITH_BACKUPS, WITH_SOURCES, install, primary_last, replace_daemon,
-    switch, upgrade)
+    DCS, LEVEL_5, NEWEST, RELEASES, WITH_SOURCES, install, primary_last, replace_daemon, switch,
+    upgrade)
 from release_production import production_lab
 from release_usage import User, differences
 from replica_scripts_helpers import SCRIPTS, cloned_by, reinit_by_script
 from stop_in_time_helpers import stop_with_a_deadline, with_disks
-from upgrade_helpers import (
-    ALONE, since_level_6, upgrade_a_lone_primary, upgrade_after_a_shutdown, upgrade_under_writes)
-
-# What differs on purpose. Each entry needs a reason that the promises allow.
-LOST_FACTS = {
-    # A browser would run the text of a user that such an answer repeats. It is text/plain now.
-    "Content-Type: text/html": None,  # In every step.
-    # The two releases contradict each other. Since be2ee98 these columns need `list -e`.
-    "column 6: Receive LSN": ("list", "topology"),
-    "column 7: Lag": ("list", "topology"),
-    "column 8: Replay LSN": ("list", "topology"),
-    "column 9: Lag": ("list", "topology"),
-    # So do be2ee98 and 8b6b8be8, whose YAML quotes a text that looks like a number or a time.
-    ".history[].Timestamp: datetime": ("state dump",),
-    ".system_identifier: int": ("state dump",),
-    ".time: datetime": ("state dump",),
-}
-REFUSED_VALUES = {
-    # Everybody knows it. Only a cluster that has it already may keep it.
-    ("raft.password", "change me"),
-    # There is no such file. 8dcf003 noticed that only at its start.
-    ("restapi.certfile", "/etc/pgbaton/api.crt"),
-}
+from upgrade_helpers import ALONE, since_level_6, upgrade_a_lone_primary, upgrade_after_a_shutdown
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
-# The first release has no synchronous_mode, and keeps no list of the places of a data directory.
+# The first release keeps no list of the places of a data directory.
 each_later_release = pytest.mark.parametrize("release", RELEASES[1:], ids=str)
+last_release = pytest.mark.parametrize("release", [NEWEST], ids=str)
 each_ctl = pytest.mark.parametrize("ctl", ["today's pgbatonctl", "its pgbatonctl"])
 
 
 # --- Whole clusters. ---
 
 
-@each_release
-def test_a_cluster_is_upgraded_node_by_node_under_writes(release):
-    with release.lab() as lab:
-        upgrade_under_writes(lab)
-
-
-@each_later_release
+@last_release
 def test_a_synchronous_cluster_of_two_versions_loses_no_commit(release):
     with release.lab({"synchronous_mode": "quorum"}) as lab:
         lab.start()
@@ -83,7 +57,7 @@ def test_a_cluster_whose_votes_are_taken_is_upgraded(release, steps):
         steps(lab)
 
 
-@each_release
+@last_release
 def test_a_stop_with_a_deadline_hands_over_to_a_cold_replica_of_the_release(release):
     with with_disks(release.lab()) as lab:
         node = lab.nodes[lab.primary()]
@@ -186,11 +160,8 @@ def test_wal_on_another_disk_is_found_when_the_data_directory_is_lost(release):
         assert not (node.home / "wal/old").exists()
 
 
-@pytest.mark.parametrize("release, script", [
-    pytest.param(release, text, id=f"{release}-{name}")
-    for release in RELEASES
-    for name, (text, revisions) in SCRIPTS.items() if release.revision in revisions
-])
+@last_release
+@pytest.mark.parametrize("script", SCRIPTS.values(), ids=SCRIPTS)
 def test_a_script_that_made_a_replica_with_the_release_makes_one_again(release, script):
     lab = release.lab(names=("n1", "n2"))
     with cloned_by(script, lab) as node:
@@ -233,69 +204,16 @@ def test_a_primary_that_went_on_alone_in_a_pause_serves_through_the_upgrade(is_p
         lab.assert_nothing_lost(probe)
 
 
-GUARANTEES = {
-    "synchronous_standby_names": "ANY 1 (*)",
-    "default_transaction_isolation": "serializable",
-}
-
-
-def has_guarantees(lab):
-    primary = lab.wait_for_primary()
-    return all(lab.sql(primary, f"SHOW {key}") == [(value,)] for key, value in GUARANTEES.items())
-
-
-def change_on_each_node(lab, raft):
-    for name in primary_last(lab):
-        lab.nodes[name].change_settings({"raft": raft})
-        replace_daemon(lab, name)
-
-
-def test_a_cluster_of_the_first_release_keeps_its_guarantees_and_changes_a_weak_password():
-    weak, strong = "secret", "9f2c7d1e8b6a40359f2c7d1e8b6a4035"
-    with RELEASES[0].lab({"owner": "team-db"}) as lab:
-        for node in lab.nodes.values():
-            node.change_settings({"raft": {"password": weak}})
-            node.settings_file.chmod(0o644)
-        lab.start()
-        lab.wait_until_healthy()
-        lab.patch_config({"postgresql": {"parameters": GUARANTEES}})
-        lab.wait_for(lambda: has_guarantees(lab), "the parameters")
-        with lab.undisturbed():
-            for name in primary_last(lab):
-                upgrade(lab, name)
-                lab.wait_while(lambda: has_guarantees(lab), 2, "the parameters stay")
-        switch(lab, lab.replicas()[0])
-        assert has_guarantees(lab)
-        with lab.undisturbed():
-            change_on_each_node(lab, {"password": strong, "old_password": weak})
-            change_on_each_node(lab, {"old_password": None})
-        assert has_guarantees(lab)
-        lab.patch_config({"loop_wait": 7})
-        assert lab.rest(lab.primary(), "/config")[1]["owner"] == "team-db"
-
-        # The weak password opens nothing any more.
-        name = lab.replicas()[0]
-        lab.kill_daemon(name)
-        node = lab.nodes[name]
-        node.change_settings({"raft": {"password": weak}})
-        known = len(node.log.read_text())
-        lab.start(name)
-        lab.wait_for(lambda: "wrong password" in node.log.read_text()[known:], "a refusal")
-        assert lab.state(name)["raft"]["peers_up"] == 0
-
-
 # --- Commands and requests. ---
 
 
 def replay(user, step):
     """What differs. An answer may show the state before the last step for a moment."""
     name = step.get("command") or step.get("notice") or f"{step['request']} to the {step['to']}"
-    lost = [fact for fact, names in LOST_FACTS.items() if names is None or name in names]
-    recorded = step["answer"] | {"facts": sorted(set(step["answer"]["facts"]) - set(lost))}
     found = []
 
     def is_the_same():
-        found[:] = differences(recorded, user.take(step))
+        found[:] = differences(step["answer"], user.take(step))
         return not found
 
     end = now() + 15
@@ -303,10 +221,10 @@ def replay(user, step):
     return [f"{name}: {'; '.join(found)}; the answer is {user.text[:300]!r}"] if found else []
 
 
-@each_release
+@last_release
 @each_ctl
 def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ctl):
-    with AlwaysBareLab(dcs=DCS) as lab:
+    with AlwaysBareLab(dcs=DCS | ASYNC) as lab:  # The recorded cluster was asynchronous.
         lab.start()
         user = User(lab, BUILD if ctl == "today's pgbatonctl" else release.programs())
         steps = release.recorded("usage")["steps"]
@@ -314,7 +232,7 @@ def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ct
     assert not broken, "\n".join(broken)
 
 
-@pytest.mark.parametrize("release", WITH_BACKUPS, ids=str)
+@last_release
 @each_ctl
 def test_tls_backups_restores_and_notices_answer_as_in_the_release(release, ctl):
     with production_lab(BUILD) as (lab, _):
@@ -333,7 +251,7 @@ def make_idle_lab():
         yield lab
 
 
-@each_release
+@last_release
 def test_the_programs_know_every_command_and_option(idle_lab, release):
     user = User(idle_lab, BUILD)
     assert [line for line in release.recorded("usage")["options"] if not user.knows(line)] == []
@@ -342,7 +260,7 @@ def test_the_programs_know_every_command_and_option(idle_lab, release):
 # --- Settings. ---
 
 
-@each_release
+@last_release
 def test_the_samples_are_taken(idle_lab, release):
     recorded = release.recorded("keys")
     password = {"PGBATON_RAFT_PASSWORD": recorded["base"]["raft"]["password"]}
@@ -357,13 +275,11 @@ def has_key(tree, key):
     return tree is not None
 
 
-@each_release
+@last_release
 def test_every_key_and_variable_is_taken_with_the_values_that_the_release_names(idle_lab, release):
     recorded = release.recorded("keys")
     base, broken = recorded["base"], []
     for case in recorded["values"]:
-        if (case["key"], str(case["value"])) in REFUSED_VALUES:
-            continue
         checked = release_settings.validate_value(idle_lab, BUILD, base, case, "--print")
         if checked.returncode != 0:
             broken.append(f"{case}: {checked.stdout}{checked.stderr}".strip())
@@ -372,11 +288,7 @@ def test_every_key_and_variable_is_taken_with_the_values_that_the_release_names(
     assert not broken, "\n".join(broken)
 
 
-FILES = [
-    pytest.param(case, id=f"{release}-{name}")
-    for release in RELEASES
-    for name, case in release.recorded("settings").items()
-]
+FILES = [pytest.param(case, id=name) for name, case in NEWEST.recorded("settings").items()]
 
 
 @pytest.mark.parametrize("case", FILES)

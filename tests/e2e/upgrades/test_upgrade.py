@@ -1,4 +1,4 @@
-"""The newest release and this build in one cluster. releases.py does the same for all releases."""
+"""The newest release and this build in one cluster. releases.py has the slower cases."""
 
 import contextlib
 import shutil

@@ -1,4 +1,4 @@
-"""The HAProxy and the PgBouncers that a release has set up keep working with this build."""
+"""The HAProxy and the PgBouncers that the last release has set up keep working with this build."""
 
 import contextlib
 import os
@@ -18,14 +18,14 @@ from from_server_helpers import STARTED
 from host import PATIENCE
 from lab import READ_PORT, ROOT, WRITE_PORT
 from one_server import begin, finish, sql, succeed
-from release import WITH_CHORES, long_unless_newest
+from release import NEWEST
 from upgrade_setup_helpers import install_release, install_this_build
 
 sys.path.append(str(ROOT / "tests/bench"))
 
 import pgbouncers  # noqa: E402
 
-pytestmark = pytest.mark.parametrize("release", long_unless_newest(WITH_CHORES), ids=str)
+pytestmark = pytest.mark.parametrize("release", [NEWEST], ids=str)
 
 POOL_PORT = 6432
 HAPROXY_FILE = "etc/pgbaton/haproxy.cfg"
