@@ -7,15 +7,18 @@
  * code needs no recursion. A field that is zero is left out. The fields have the order of the
  * table, so equal structs give equal bytes.
  *
- * Nodes of two versions run side by side while a cluster is upgraded, and each reads what the
- * other writes. So a reader skips keys that it does not know. It reads an unknown enumerator as the
- * one for "unknown", and a text that is too long as an empty one. For writers this means:
+ * What any release stored opens whole in every later one, unchanged or through a tested migration.
+ * A rolling upgrade works from the last release, so its nodes and ours read what the other writes.
+ * Code kept only for the messages of an older release is debt. See docs/dev/formats.md.
+ *
+ * A reader skips keys that it does not know. It reads an unknown enumerator as the one for
+ * "unknown", and a text that is too long as an empty one. For writers this means:
  * - A key keeps its meaning and its type for ever. Never use it again for something else.
+ * - A missing key keeps its meaning too, because an upgrade does not reinterpret what is stored.
+ *   For a safer default, a new cluster stores the safe value. A value that the user wrote stays.
  * - A new field of the state must be at the top level of its map. There, a version that does not
  *   know the field keeps it (cluster.unknown).
  * - A new kind of command, or a new meaning of an old one, gets a level (command_level()).
- * - Revision 8dcf003, level 0, drops a whole status for one enumerator that it does not know. So
- *   a new enumerator of a status is sent only when all members have a level above 0.
  */
 #ifndef PGBATON_HA_FIELDS_MSGPACK_H
 #define PGBATON_HA_FIELDS_MSGPACK_H
