@@ -14,6 +14,7 @@ SEEDS   ?= 200
 YEARS   ?= 10
 HOURS   ?= 0.1
 NODES   ?= 3
+ORIGIN  ?= quickstart
 MINUTES ?= 30
 ROUNDS  ?= 20
 LAPS    ?= 3
@@ -331,14 +332,14 @@ machines: deps deb
 	@$(call install_packages,vm virtual)
 	@$(PYTHON) -m pytest -v -s -k "$(ONLY)" tests/vm/hardware_faults.py
 
-# Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5
+# Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5 ORIGIN=minimal|setup|grown
 drill:
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory MODE=debug all $(DRILL)
 	@old=$$(tests/build-old.sh $(UPGRADE_FROM)) && \
 	PGBATON_BUILD=$(abspath $(OUT)) OTHER_BUILD=$${old%/*} HOURS=$(HOURS) SEED=$(SEED) MODE=$(REPLICATION) \
-		NODES=$(NODES) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q -p no:cacheprovider \
-		tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
+		NODES=$(NODES) ORIGIN=$(ORIGIN) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q \
+		-p no:cacheprovider tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
 
 # The life of the shipped cluster, with a restore after each step: make life SEED=1 LAPS=3
 life:
