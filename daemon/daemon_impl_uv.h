@@ -46,6 +46,7 @@ struct daemon {
     struct conf_effective *effective; /* The dynamic configuration. Values of `conf` win over it. */
     char *initial_config;             /* The text of bootstrap.dcs as JSON; NULL: none. */
     char *new_config;                 /* As in struct ha_settings. */
+    char *kept_config;                /* The same. */
     struct ha_dynamic initial_dynamic;
     char self_address[RAFT_ADDRESS_SIZE];
     char bind_address[RAFT_ADDRESS_SIZE];

@@ -1,6 +1,7 @@
 /*
  * The daemon's settings, as its parts want them.
  */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -133,6 +134,7 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
         conf->guard.kill_budget_ms == CONF_UNSET ? 0 : (uint64_t)conf->guard.kill_budget_ms;
     settings->initial_config = daemon->initial_config;
     settings->new_config = daemon->new_config;
+    settings->kept_config = daemon->kept_config;
     settings->initial_dynamic = daemon->initial_dynamic;
     write_tags(&conf->tags, settings->tags, sizeof settings->tags);
 }
@@ -281,9 +283,13 @@ static enum status print_first_config(const struct node *dcs, char **json, struc
 
 #define NEW_VALUES_BYTES ((size_t)16 << 10) /* Of the tree, for what a new cluster adds. */
 
-/* The first configuration of a new cluster, if that differs from `dcs`, which may be NULL. */
-static enum status take_new_config(struct daemon *daemon, const struct node *dcs, struct err *err)
+/* `dcs`, which may be NULL, with the values of a new cluster, or with those of `stored` if that is
+ * not NULL. `*json` stays NULL if there is none to add. */
+static enum status complete_first_config(
+    const struct daemon *daemon, const struct node *dcs, const struct node *stored, char **json,
+    struct err *err)
 {
+    const struct node *own = tree_get(daemon->conf.root, "postgresql");
     const size_t size = daemon->conf.tree.used + NEW_VALUES_BYTES;
     void *memory = malloc(size);
     enum status status = STATUS_OK;
@@ -294,15 +300,48 @@ static enum status take_new_config(struct daemon *daemon, const struct node *dcs
     ASSERT(memory != NULL);
     tree_init(&tree, memory, size);
     copy = dcs == NULL ? tree_map(&tree) : tree_copy(&tree, dcs);
-    differs = copy != NULL &&
-              new_cluster_complete(&tree, copy, tree_get(daemon->conf.root, "postgresql"));
+    differs = copy != NULL && (stored == NULL ? new_cluster_complete(&tree, copy, own)
+                                              : new_cluster_keep(&tree, copy, own, stored));
     if (tree_full(&tree)) {
         status = ERR(err, FULL, "bootstrap.dcs: too large; shorten its longest lists");
     } else if (differs) {
-        status = print_first_config(copy, &daemon->new_config, err);
+        status = print_first_config(copy, json, err);
     }
     free(memory);
     return status;
+}
+
+/* Without its Raft stores, only the copy in the data directory says what the cluster had stored. */
+static void take_kept_config(struct daemon *daemon)
+{
+    const struct conf *conf = &daemon->conf.conf;
+    struct conf_effective *stored = NULL;
+    char path[PATH_MAX];
+    char *json = NULL;
+    size_t length = 0;
+    enum status status;
+    struct err err;
+
+    if (conf->witness || daemon->new_config == NULL) {
+        return;
+    }
+    text_print(path, sizeof path, "%s/patroni.dynamic.json", conf->postgresql.data_dir);
+    status = file_read_alloc(path, CONF_FILE_BYTES, &json, &length, &err);
+    if (status == STATUS_OK) {
+        status = conf_effective_create(conf, json, length, &daemon->problems, &stored, &err);
+    }
+    if (status == STATUS_OK) {
+        status = complete_first_config(
+            daemon, conf->bootstrap.dcs, stored->dynamic.root, &daemon->kept_config, &err);
+    }
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        log_warning(
+            "could not read the last configuration from \"%s\": %s; if the cluster forms again, "
+            "check its synchronous_mode with `" CTL_NAME " show-config`",
+            path, err.text);
+    }
+    conf_effective_destroy(stored);
+    free(json);
 }
 
 /* The first version of the dynamic configuration as text. NULL, and defaults, without any. */
@@ -320,7 +359,7 @@ static enum status take_first_config(struct daemon *daemon, const struct node *d
         conf_effective_destroy(effective);
     }
     if (status == STATUS_OK) {
-        status = take_new_config(daemon, dcs, err);
+        status = complete_first_config(daemon, dcs, NULL, &daemon->new_config, err);
     }
     if (status == STATUS_OK) {
         daemon->initial_config = config;
@@ -378,6 +417,9 @@ enum status settings_take_first(
     status = daemon->problems.error_count == 0
                  ? take_first_config(daemon, file->conf.bootstrap.dcs, err)
                  : ERR(err, INVALID, "no new cluster is made with these settings");
+    if (status == STATUS_OK && loaded->hard.cluster_id == 0) {
+        take_kept_config(daemon);
+    }
     return status == STATUS_OK || is_new ? status : take_first_config(daemon, NULL, err);
 }
 

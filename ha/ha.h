@@ -124,6 +124,8 @@ struct ha_settings {
     const char *initial_config;
     /* The same with the values that a new cluster stores; NULL: initial_config lacks none. */
     const char *new_config;
+    /* The same with those that this node's data last ran with; NULL: there are none to add. */
+    const char *kept_config;
 };
 
 /* What the daemon sees around PostgreSQL, for findings/collect/. */

@@ -116,6 +116,17 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
     };
 }
 
+/* A single node is synchronous only for the replica that it may get, so it lacks none. */
+static bool has_other_server(const struct ha *ha, uint64_t id)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        if (ha->raft.members[i].id != id && !ha_is_witness(ha, ha->raft.members[i].id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void fill_member(
     const struct ha *ha, uint64_t id, uint64_t now_ms, struct ha_member_view *view)
 {
@@ -150,7 +161,7 @@ static void fill_member(
         }
     }
     text_copy_cut(view->member.site, sizeof view->member.site, ha_site(ha, id));
-    view->waits_for_none = view->leader && sync_waits_for_nobody(ha);
+    view->waits_for_none = view->leader && sync_waits_for_nobody(ha) && has_other_server(ha, id);
     if (view->self) { /* Only this node has the details, which no status carries. */
         view->status.findings = (struct findings){0};
         collect_own(ha, true, &view->status.findings);
