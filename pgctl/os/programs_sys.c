@@ -1,6 +1,7 @@
 #include "pgctl/os/programs_sys.h"
 
 #include <errno.h>
+#include <langinfo.h>
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -178,6 +179,38 @@ bool programs_know_locale(const char *name)
     }
     freelocale(locale);
     return true;
+}
+
+static const char *locale_of_environment(const char *category)
+{
+    const char *const variables[] = {"LC_ALL", category, "LANG"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
+        const char *name = getenv(variables[i]);
+
+        if (name != NULL && name[0] != '\0') {
+            return name;
+        }
+    }
+    return "C";
+}
+
+bool programs_locale_allows_utf8(const char *name, const char *category)
+{
+    const char *chosen = name != NULL ? name : locale_of_environment(category);
+    locale_t locale;
+    bool is_utf8;
+
+    if (text_equal(chosen, "C") || text_equal(chosen, "POSIX")) {
+        return true;
+    }
+    locale = newlocale(LC_CTYPE_MASK, chosen, (locale_t)0);
+    if (locale == (locale_t)0) {
+        return false;
+    }
+    is_utf8 = text_equal(nl_langinfo_l(CODESET, locale), "UTF-8");
+    freelocale(locale);
+    return is_utf8;
 }
 
 /* An option of initdb, which may stand in a map or in a list of maps. */

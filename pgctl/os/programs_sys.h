@@ -52,4 +52,11 @@ void programs_check(const struct conf *conf, struct problems *problems);
 bool programs_have_locale(void);
 bool programs_know_locale(const char *name); /* The same for this locale. */
 
+/*
+ * True if a database with the encoding UTF8 can use this locale, which holds for C and for UTF-8
+ * locales. With NULL it is the locale that the environment names for `category`, such as
+ * "LC_CTYPE". False if it is not installed.
+ */
+bool programs_locale_allows_utf8(const char *name, const char *category);
+
 #endif

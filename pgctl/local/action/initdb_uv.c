@@ -125,6 +125,9 @@ static bool is_forbidden(const char *option)
     if (text_equal(option, "waldir")) {
         return true; /* It is in the plan. */
     }
+    if (text_equal(option, "data-checksums") || text_equal(option, "no-data-checksums")) {
+        return true; /* run_initdb() writes what this version needs. */
+    }
 
     for (size_t i = 0; i < ARRAY_SIZE(forbidden); i++) {
         if (text_equal(option, forbidden[i])) {
@@ -186,10 +189,11 @@ static void run_custom(struct local *local)
     method_watch(local);
 }
 
-/* Whether initdb is given one of these by the settings, as a flag or with a value. */
-static bool has_option(const struct local *local, const char *name, const char *other_name)
+/* The last option of this name in bootstrap.initdb, as a flag or with a value; NULL: none. */
+static const struct node *find_option(const struct local *local, const char *name)
 {
     const struct node *list = local->conf->bootstrap.initdb;
+    const struct node *found = NULL;
 
     for (const struct node *at = list == NULL ? NULL : list->first; at != NULL; at = at->next) {
         const struct node *option = at->kind == NODE_MAP ? at->first : at;
@@ -197,12 +201,54 @@ static bool has_option(const struct local *local, const char *name, const char *
         for (; option != NULL; option = at->kind == NODE_MAP ? option->next : NULL) {
             const char *key = option->key != NULL ? option->key : node_text(option);
 
-            if (key != NULL && (text_equal(key, name) || text_equal(key, other_name))) {
-                return true;
-            }
+            found = key != NULL && text_equal(key, name) ? option : found;
         }
     }
-    return false;
+    return found;
+}
+
+static bool has_option(const struct local *local, const char *name, const char *other_name)
+{
+    return find_option(local, name) != NULL || find_option(local, other_name) != NULL;
+}
+
+/* A flag is on unless it has the value false. */
+static bool is_on(const struct node *flag)
+{
+    bool value = false;
+
+    return flag != NULL && (!node_bool(flag, &value) || value);
+}
+
+static bool declines_checksums(const struct local *local)
+{
+    const struct node *flag = find_option(local, "data-checksums");
+
+    return is_on(find_option(local, "no-data-checksums")) || (flag != NULL && !is_on(flag));
+}
+
+/* Whether the locale that initdb takes for one category allows UTF8. */
+static bool allows_utf8(const struct local *local, const char *option, const char *category)
+{
+    const char *name = node_text(find_option(local, option));
+
+    if (name == NULL) {
+        name = node_text(find_option(local, "locale"));
+    }
+    if (name == NULL && (is_on(find_option(local, "no-locale")) || !programs_have_locale())) {
+        name = "C";
+    }
+    return programs_locale_allows_utf8(name, category);
+}
+
+/* With the locale C initdb would choose SQL_ASCII, which stores any bytes unchecked. A locale of
+ * another character set decides the encoding itself, and initdb would refuse UTF8. */
+static void add_encoding(const struct local *local, struct run_spec *spec)
+{
+    if (find_option(local, "encoding") == NULL && allows_utf8(local, "lc-ctype", "LC_CTYPE") &&
+        allows_utf8(local, "lc-collate", "LC_COLLATE")) {
+        run_spec_arg(spec, "--encoding=UTF8");
+    }
 }
 
 /*
@@ -248,16 +294,12 @@ static bool can_log_in(const struct local *local)
            (has_socket && text_equal(local_superuser(local), local->files.user.name));
 }
 
-static void run_initdb(struct local *local)
+/* `checksums` is the option that turns them on or off, or NULL. */
+static void run_initdb(struct local *local, const char *checksums)
 {
     char path[FILES_PATH_SIZE];
     struct run_spec spec;
 
-    local->facts.data = PG_DATA_PARTIAL;
-    if (local->conf->bootstrap.custom != NULL) {
-        method_remove_dir(local, run_custom);
-        return;
-    }
     local_script_spec(local, &spec);
     set_locale(local, &spec);
     local_program(local, local->pg.bin_name.initdb, "initdb", &spec);
@@ -272,8 +314,41 @@ static void run_initdb(struct local *local)
         run_spec_arg(&spec, "--pwfile=%s", path);
     }
     add_auth(local, &spec);
+    add_encoding(local, &spec);
+    if (checksums != NULL) {
+        run_spec_arg(&spec, "%s", checksums);
+    }
     action_add_options(local->conf->bootstrap.initdb, is_forbidden, ACTION_OPTIONS_PROGRAM, &spec);
     step_run(local, &spec, after_initdb);
+}
+
+/* Only a version that has checksums by default has an option that turns them off. */
+static void run_initdb_without_checksums(struct local *local, const struct run_result *version)
+{
+    if (!run_succeeded(version)) {
+        after_initdb(local, version);
+        return;
+    }
+    run_initdb(
+        local, pg_has_checksums_by_default(programs_major(version->output)) ? "--no-data-checksums"
+                                                                            : NULL);
+}
+
+static void make_data(struct local *local)
+{
+    struct run_spec spec;
+
+    local->facts.data = PG_DATA_PARTIAL;
+    if (local->conf->bootstrap.custom != NULL) {
+        method_remove_dir(local, run_custom);
+    } else if (declines_checksums(local)) {
+        local_spec(local, &spec, 0);
+        local_program(local, local->pg.bin_name.initdb, "initdb", &spec);
+        run_spec_arg(&spec, "--version");
+        step_run(local, &spec, run_initdb_without_checksums);
+    } else {
+        run_initdb(local, "--data-checksums");
+    }
 }
 
 /* --- 3. What it has left. --- */
@@ -520,7 +595,7 @@ static void finish_if_it_starts(struct local *local)
 /* clang-format off */
 static local_step *const steps[] = {
     empty_directory,
-    run_initdb,
+    make_data,
     settle_and_recover,
     forget_upstream,
     limit_messages,
