@@ -167,8 +167,7 @@ static int set_keys(const struct backup_job *job)
     struct ctl *ctl = job->ctl;
     struct node *body = tree_map(&ctl->tree);
     const struct conf_backup *backup = &job->repository.backup;
-    /* The file of pgBackRest may keep more of the backups that are there already. */
-    const bool sets_keep = backup->keep == CONF_UNSET && job->is_new && backup->directory != NULL;
+    struct node *section = backup_access_section(&ctl->tree, backup);
     char retention[REPOSITORY_OPTION_SIZE];
     struct err err;
 
@@ -176,8 +175,9 @@ static int set_keys(const struct backup_job *job)
         STATUS_OK) {
         return ctl_fail(&err);
     }
-    tree_put(
-        &ctl->tree, body, BACKUP_SECTION, backup_access_section(&ctl->tree, backup, sets_keep));
+    backup_access_add_defaults(
+        ctl, section, tree_get(job->config, BACKUP_SECTION), job->is_new, retention[0] != '\0');
+    tree_put(&ctl->tree, body, BACKUP_SECTION, section);
     if (backup->directory == NULL) {
         tree_put_path(
             &ctl->tree, body, BACKUP_SECTION ".directory", tree_scalar(&ctl->tree, NODE_NULL, ""));
@@ -191,7 +191,7 @@ static int set_keys(const struct backup_job *job)
         return ctl_fail(&err);
     }
     (void)printf("Success: backups are on, in the stanza %s.\n", backup->stanza);
-    if (backup->keep == CONF_UNSET && !sets_keep) {
+    if (backup->keep == CONF_UNSET && tree_get(section, "keep") == NULL) {
         (void)printf("They expire as pgbackrest.conf says, unless you set auto_backup.keep.\n");
     } else if (retention[0] != '\0') {
         (void)printf(

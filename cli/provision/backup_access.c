@@ -37,8 +37,7 @@ enum status backup_access_check_names(const struct conf_backup *backup, struct e
                              backup->directory, why);
 }
 
-struct node *backup_access_section(
-    struct tree *tree, const struct conf_backup *backup, bool sets_keep)
+struct node *backup_access_section(struct tree *tree, const struct conf_backup *backup)
 {
     struct node *section = tree_map(tree);
 
@@ -47,10 +46,34 @@ struct node *backup_access_section(
         tree_put(tree, section, "directory", tree_string(tree, backup->directory));
         tree_put(tree, section, "require_mark", tree_scalar(tree, NODE_BOOL, "true"));
     }
+    return section;
+}
+
+void backup_access_add_defaults(
+    struct ctl *ctl, struct node *section, const struct node *stored, bool is_new,
+    bool file_has_retention)
+{
+    struct tree *tree = &ctl->tree;
+    /* A count could expire older backups that the user wants to keep. */
+    const bool sets_keep = is_new && !file_has_retention;
+
     if (sets_keep) {
         tree_put(tree, section, "keep", tree_scalar(tree, NODE_INT, KEEP));
     }
-    return section;
+    if (sets_keep || tree_get(stored, "keep") != NULL) {
+        tree_put(tree, section, "keep_days", tree_scalar(tree, NODE_INT, KEEP_DAYS));
+    }
+    ctl_put_true(ctl, section, "verify");
+    if (is_new) {
+        ctl_put_true(ctl, section, "fast");
+    }
+    for (struct node *at = section == NULL ? NULL : section->first, *next; at != NULL; at = next) {
+        next = at->next;
+        if (!text_equal(at->key, "stanza") && !text_equal(at->key, "directory") &&
+            tree_get(stored, at->key) != NULL) {
+            tree_detach(at);
+        }
+    }
 }
 
 const char *backup_access_directory(const char *typed)
@@ -121,17 +144,14 @@ enum status backup_access_first(
     if (repository_read_option(&repository, "repo-retention-full", retention, err) != STATUS_OK) {
         return err->status;
     }
-    section = backup_access_section(&ctl->tree, &repository.backup, retention[0] == '\0');
-    if (retention[0] == '\0') {
-        tree_put(&ctl->tree, section, "keep_days", tree_scalar(&ctl->tree, NODE_INT, KEEP_DAYS));
-    } else if (!is_again) {
+    section = backup_access_section(&ctl->tree, &repository.backup);
+    backup_access_add_defaults(ctl, section, NULL, true, retention[0] != '\0');
+    if (retention[0] != '\0' && !is_again) {
         (void)printf(
             "Backups expire as repo1-retention-full=%s in " FILE_NAME
             " says, so give each node that setting.\n",
             retention);
     }
-    ctl_put_true(ctl, section, "verify");
-    ctl_put_true(ctl, section, "fast");
     ctl_put_true(ctl, section, "allow_gap");
     if (!is_again) {
         (void)printf("If the backup repository is unreachable until the disk is nearly full, "

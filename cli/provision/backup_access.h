@@ -12,8 +12,16 @@
 MUST_CHECK enum status backup_access_check_names(const struct conf_backup *backup, struct err *err);
 
 /* The section auto_backup for this stanza and directory. NULL if the tree is full. */
-struct node *backup_access_section(
-    struct tree *tree, const struct conf_backup *backup, bool sets_keep);
+struct node *backup_access_section(struct tree *tree, const struct conf_backup *backup);
+
+/*
+ * Adds what both `setup` and `backup enable` set to that section, and takes out each key other than
+ * the stanza and the directory that `stored` has already. `stored` is the cluster's section, or
+ * NULL. `is_new` says that the stanza does not exist yet.
+ */
+void backup_access_add_defaults(
+    struct ctl *ctl, struct node *section, const struct node *stored, bool is_new,
+    bool file_has_retention);
 
 /* NULL if the user has named pgbackrest.conf in place of a directory. */
 const char *backup_access_directory(const char *typed);

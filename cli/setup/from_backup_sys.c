@@ -382,7 +382,7 @@ int from_backup_take_stanza(struct setup *job)
     }
     tree_put_path(
         tree, job->root, "bootstrap.dcs." BACKUP_SECTION,
-        backup_access_section(tree, &job->recovery.backup, false));
+        backup_access_section(tree, &job->recovery.backup));
     return backup_access_other(job->ctl, job->root, tree_get(job->root, "bootstrap.dcs"), &err) ==
                    STATUS_OK
                ? CTL_OK

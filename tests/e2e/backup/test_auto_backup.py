@@ -92,7 +92,7 @@ def test_backups_are_turned_on_without_a_restart(lab, repository):
     assert "run the same command on n3." in said[1]
     assert "Success" in said[2] and "restart --pending" in said[2]
     assert section(lab) == {"stanza": "demo", "directory": str(repository.path), "keep": 2,
-                            "require_mark": True}
+                            "keep_days": 7, "require_mark": True, "verify": True, "fast": True}
     lab.wait_for(lambda: repository.info()["db"], "the stanza")
     lab.wait_for(lambda: all("pending_restart" in member for member in lab.members().values()),
                  "a restart that is pending")

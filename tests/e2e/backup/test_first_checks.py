@@ -71,9 +71,14 @@ def test_the_retention_of_the_user_is_not_overridden_in_silence(machine):
     settings = yaml.safe_load((machine.root / SETTINGS).read_text())
     assert not {"keep", "keep_days"} & set(settings["bootstrap"]["dcs"]["auto_backup"])
     wait_for(lambda: machine.run(*ENABLE)[0] == 0, "a node that serves")
-    said = run(machine, 0, *ENABLE, make_share(machine, "second"))
+    assert "as pgbackrest.conf says" in run(machine, 0, *ENABLE, make_share(machine, "second"))
+    assert "keep" not in run(machine, 0, "pgbatonctl", "show-config")
+    run(machine, 0, "pgbatonctl", "edit-config", "--force",
+        "-s", "auto_backup.keep=3", "-s", "auto_backup.verify=false")
+    said = run(machine, 0, *ENABLE, make_share(machine, "third"))
     assert "and not repo1-retention-full=30" in said and "repo2" not in said
-    assert "keep_days" not in run(machine, 0, "pgbatonctl", "show-config")
+    section = yaml.safe_load(run(machine, 0, "pgbatonctl", "show-config"))["auto_backup"]
+    assert (section["keep"], section["keep_days"], section["verify"]) == (3, 7, False)
     run(machine, 0, *said.split("`")[1].split(), "--force")
     assert "keep:" not in run(machine, 0, "pgbatonctl", "show-config")
 
