@@ -419,6 +419,7 @@ static void release(struct daemon *daemon)
     conf_effective_destroy(daemon->effective);
     free(daemon->initial_config);
     free(daemon->new_config);
+    free(daemon->kept_config);
     conf_unload(&daemon->conf);
 }
 

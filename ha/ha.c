@@ -151,10 +151,15 @@ static void note_request(struct ha *ha, const struct cluster_request *request)
 
 static bool is_first_of_another(const struct ha *ha)
 {
-    return ha->cluster.config_version == 1 && ha->settings.initial_config != NULL &&
-           !text_equal(ha->settings.initial_config, ha->cluster.config) &&
-           (ha->settings.new_config == NULL ||
-            !text_equal(ha->settings.new_config, ha->cluster.config));
+    const char *const own[] = {
+        ha->settings.initial_config, ha->settings.new_config, ha->settings.kept_config};
+
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
+        if (own[i] != NULL && text_equal(own[i], ha->cluster.config)) {
+            return false;
+        }
+    }
+    return ha->cluster.config_version == 1 && ha->settings.initial_config != NULL;
 }
 
 /* The line that history and log show: what was decided, and why. */

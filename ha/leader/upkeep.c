@@ -227,16 +227,70 @@ static uint64_t find_first_config(const struct ha *ha, bool *all_heard)
     return 0;
 }
 
+/* How much a member knows about what the first configuration needs besides bootstrap.dcs. */
+enum knowledge {
+    KNOWS_NOTHING,    /* A witness, or a member that is silent. */
+    KNOWS_PARAMETERS, /* Its own ones may name the synchronous standbys. */
+    KNOWS_DATA,       /* It has data, and with them a copy of their last configuration. */
+};
+
+static enum knowledge knowledge_of(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *status = ha_fresh_status(ha, node);
+
+    if (status == NULL || status->member.witness) {
+        return KNOWS_NOTHING;
+    }
+    return status->data == PG_DATA_VALID ? KNOWS_DATA : KNOWS_PARAMETERS;
+}
+
 static bool has_member_with_data(const struct ha *ha)
 {
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
-        const struct ha_status *status = ha_fresh_status(ha, ha->raft.members[i].id);
-
-        if (status != NULL && status->data == PG_DATA_VALID) {
+        if (knowledge_of(ha, ha->raft.members[i].id) == KNOWS_DATA) {
             return true;
         }
     }
     return false;
+}
+
+/* A voter that knows more than this node, and would not hand the leadership back; 0: none. */
+static uint64_t find_better_informed(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        const struct ha_raft_member *member = &ha->raft.members[i];
+
+        if (member->voter && knowledge_of(ha, member->id) > knowledge_of(ha, ha->self) &&
+            (ha->settings.initial_config == NULL ||
+             ha_fresh_status(ha, member->id)->has_first_config)) {
+            return member->id;
+        }
+    }
+    return 0;
+}
+
+static void leave_first_config_to(struct ha *ha, uint64_t node)
+{
+    if (node != 0 && time_since(ha->now_ms, ha->upkeep.transfer_ms) >= TRANSFER_EVERY_MS) {
+        ha->upkeep.transfer_ms = ha->now_ms;
+        ha->update->transfer_to = node;
+    }
+}
+
+/* For a bootstrap.dcs that lacks values of a new cluster. A cluster that forms over existing data
+ * keeps its configuration, and any other one is new. NULL: it is too early to tell. */
+static const char *complete_first_config(struct ha *ha, const char *written)
+{
+    const uint64_t better = find_better_informed(ha);
+
+    if (better != 0 && time_since(ha->now_ms, ha->led_since_ms) < FIRST_CONFIG_MS) {
+        leave_first_config_to(ha, better);
+        return NULL;
+    }
+    if (has_member_with_data(ha)) {
+        return ha->settings.kept_config != NULL ? ha->settings.kept_config : written;
+    }
+    return first_epoch_all_have_spoken(ha) ? ha->settings.new_config : NULL;
 }
 
 /* A leader without bootstrap.dcs, such as a witness, lets a member lead that has it. */
@@ -249,17 +303,11 @@ static void keep_first_config(struct ha *ha)
         return;
     }
     if (config == NULL) {
-        const uint64_t node = find_first_config(ha, &all_heard);
-
-        if (node != 0 && time_since(ha->now_ms, ha->upkeep.transfer_ms) >= TRANSFER_EVERY_MS) {
-            ha->upkeep.transfer_ms = ha->now_ms;
-            ha->update->transfer_to = node;
-        }
+        leave_first_config_to(ha, find_first_config(ha, &all_heard));
         config = all_heard ? "{}" : NULL;
     }
-    /* A cluster that forms over existing data keeps its configuration. Any other one is new. */
-    if (config != NULL && ha->settings.new_config != NULL && !has_member_with_data(ha)) {
-        config = first_epoch_all_have_spoken(ha) ? ha->settings.new_config : NULL;
+    if (config != NULL && ha->settings.new_config != NULL) {
+        config = complete_first_config(ha, config);
     }
     if (config != NULL) {
         (void)leader_propose(

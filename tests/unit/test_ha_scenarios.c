@@ -3844,6 +3844,7 @@ static void test_the_cluster_begins_with_the_configuration_of_whoever_has_one(vo
 static void test_only_a_cluster_without_data_begins_with_the_new_configuration(void **state)
 {
     static const char safe[] = "{\"ttl\":2,\"strict_reads\":true}";
+    static const char kept[] = "{\"ttl\":2,\"strict_reads\":false}";
 
     (void)state;
     for (int is_new = 0; is_new <= 1; is_new++) {
@@ -3854,10 +3855,11 @@ static void test_only_a_cluster_without_data_begins_with_the_new_configuration(v
         for (uint64_t id = 1; id <= 3; id++) {
             lab_power_off(lab, id);
             lab_node(lab, id)->settings.new_config = safe;
+            lab_node(lab, id)->settings.kept_config = id == 3 ? kept : NULL;
             lab_power_on(lab, id);
         }
         lab_until(lab, lab_somebody_serves, 20000);
-        assert_string_equal(lab_cluster(lab)->config, is_new ? safe : "{\"ttl\":2}");
+        assert_string_equal(lab_cluster(lab)->config, is_new ? safe : kept);
     }
 }
 

@@ -1,8 +1,14 @@
 """What a new cluster stores although its settings do not ask for it."""
 
+import json
+import pathlib
 import shutil
+import subprocess
+
+import pytest
 
 from empty_machine import empty_machines
+from host import POSTGRES_PROGRAMS
 from lab import AlwaysBareLab
 
 STORED = {"synchronous_mode": "quorum", "strict_reads": True}
@@ -27,6 +33,8 @@ def test_a_minimal_file_commits_alone_and_is_protected_once_it_has_a_replica():
         assert config_of(lab) == STORED | {"ttl": 10}
         assert lab.state("n1")["config_version"] == 1  # `state load` accepts no later one.
         lab.sql("n1", "CREATE TABLE alone ()")
+        lab.wait_for(lambda: "sync" not in lab.ctl("list").stdout, "no warning of a lone primary")
+        assert "no_synchronous_replica" not in lab.members()["n1"]
         lab.admit("n2")
         lab.start()
         lab.wait_until_synchronous()
@@ -43,16 +51,63 @@ def test_a_file_without_dcs_and_a_witness_store_the_same():
 
 
 def test_a_cluster_that_forms_over_existing_data_keeps_its_configuration():
-    with AlwaysBareLab(names=("n1",)) as lab:
-        make_minimal(lab, dcs={"ttl": 10, "synchronous_mode": False})
-        lab.start()
-        assert config_of(lab) == {"ttl": 10, "synchronous_mode": False, "strict_reads": True}
+    def form_again(expected):
+        copy = node.data / "patroni.dynamic.json"
+        lab.wait_for(lambda: copy.exists() and json.loads(copy.read_text()) == expected, "a copy")
         lab.stop_daemon("n1")
-        shutil.rmtree(lab.node("n1").raft)
-        lab.node("n1").raft.mkdir()
+        shutil.rmtree(node.raft)
+        node.raft.mkdir()
+        lab.start()
+        assert config_of(lab) == expected
+
+    with AlwaysBareLab(names=("n1",)) as lab:
+        node = lab.node("n1")
         make_minimal(lab, dcs={"ttl": 10})
         lab.start()
-        assert config_of(lab) == {"ttl": 10}
+        form_again(STORED | {"ttl": 10})
+        lab.patch_config(dict.fromkeys(STORED))  # A cluster of an earlier release lacks them.
+        form_again({"ttl": 10})
+
+
+# It has the options of version 18, on top of any version.
+INITDB_18 = """#!/bin/sh
+[ "$1" = --version ] && exec echo "initdb (PostgreSQL) 18.0"
+case "$*" in *--no-data-checksums*) ;; *) set -- "$@" --data-checksums ;; esac
+for word; do
+    shift
+    [ "$word" = --no-data-checksums ] && ! {program} --help | grep -q -e "$word" || set -- "$@" "$word"
+done
+exec {program} "$@"
+"""
+
+
+@pytest.mark.parametrize("options, variables, is_18, encoding, checksums", [
+    (None, {}, False, "UTF8", "on"),
+    (["no-data-checksums"], {"LANG": "xx_XX.ISO-8859-1"}, False, "UTF8", "off"),
+    ({"encoding": "SQL_ASCII", "data-checksums": False}, {}, True, "SQL_ASCII", "off"),
+    ([{"locale": "latin"}], {}, False, "LATIN1", "on"),
+])
+def test_initdb_uses_utf8_and_checksums_unless_the_file_says_otherwise(
+        options, variables, is_18, encoding, checksums):
+    with AlwaysBareLab(names=("n1",)) as lab:
+        node = lab.node("n1")
+        make_minimal(lab, **{"initdb": options} if options else {})
+        if encoding == "LATIN1":
+            if not pathlib.Path("/usr/share/i18n/locales/de_DE").exists():
+                pytest.skip("needs the package locales")
+            subprocess.run(["localedef", "-i", "de_DE", "-f", "ISO-8859-1", node.home / "latin"],
+                           check=True)
+            variables = {"LOCPATH": str(node.home)}
+        if is_18:
+            script = node.home / "initdb"
+            script.write_text(INITDB_18.format(program=POSTGRES_PROGRAMS / "initdb"))
+            script.chmod(0o755)
+            node.change_settings({"postgresql": {"bin_name": {"initdb": str(script)}}})
+        lab.environment = lab.environment | {"LANG": "", "LC_ALL": "", "LC_CTYPE": ""} | variables
+        lab.start()
+        lab.wait_for_primary()
+        assert lab.sql("n1", "SHOW server_encoding") == [(encoding,)]
+        assert lab.sql("n1", "SHOW data_checksums") == [(checksums,)]
 
 
 def test_setup_of_one_node_is_synchronous_and_keeps_the_long_ttl():
