@@ -19,7 +19,8 @@ static bool enough_stream(const struct ha *ha, const struct cluster_sync *rule)
 }
 
 /* Why commits are less safe than the settings say. */
-static void collect_sync(const struct ha *ha, struct findings *found)
+static void collect_sync(
+    const struct ha *ha, const struct ha_member_view *primary, struct findings *found)
 {
     const struct ha_dynamic *dynamic = &ha->dynamic;
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
@@ -32,9 +33,9 @@ static void collect_sync(const struct ha *ha, struct findings *found)
             dynamic->sync_strict ? "commits hang"
                                  : "commits wait for no replica, and no node would take over",
             dynamic->cross_site == SITES_LOCAL_ONLY ? "the site of the primary" : "another site");
-    } else if (sync_waits_for_nobody(ha)) {
+    } else if (primary->waits_for_none) {
         findings_add(found, FINDING_NO_SYNC_REPLICA);
-    } else if (!sync_is_wanted(ha)) {
+    } else if (!sync_is_wanted(ha) || sync_waits_for_nobody(ha)) {
         return;
     } else if (!sync_covers_all(ha)) {
         findings_add(found, FINDING_SYNC_NOT_YET);
@@ -76,7 +77,7 @@ static void collect_from_primary(
     if (primary->status.commits_alone && sync_is_wanted(ha)) {
         findings_add(found, FINDING_SOME_COMMITS_ASYNC);
     }
-    collect_sync(ha, found);
+    collect_sync(ha, primary, found);
     alone_collect(ha, primary->id, found);
 }
 
