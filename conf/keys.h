@@ -228,7 +228,9 @@
     X("bootstrap.initdb", "", ANY, bootstrap.initdb, "", NULL,                                     \
       "[{encoding: UTF8}, data-checksums]", BOOTSTRAP,                                             \
       "The options of initdb: flags, and {option: value}; or a map of options. Unless they are "   \
-      "given, auth-local is peer and auth-host is scram-sha-256.")                                 \
+      "given, auth-local is peer and auth-host is scram-sha-256, the encoding is UTF8 if the "     \
+      "locale allows it, and data checksums are on. no-data-checksums turns them off in every "    \
+      "version.")                                                                                  \
     X("bootstrap.limit_logical_messages", "", BOOL, bootstrap.limit_logical_messages, "", "false", \
       NULL, BOOTSTRAP,                                                                             \
       "Up to PostgreSQL 15 any user can crash all replicas with a logical message of 1 GB. With "  \
@@ -600,7 +602,8 @@
       "There is no race: the leader chooses the next primary.")                                    \
     X("synchronous_mode", "", CHOICE, synchronous_mode, "off|on|quorum", "off", NULL, RELOAD,      \
       "With on and quorum a commit waits until replicas have it, and a failover loses none. With " \
-      "on it waits for chosen replicas, with quorum for the quickest.")                            \
+      "on it waits for chosen replicas, with quorum for the quickest. A new cluster stores "       \
+      "quorum unless its settings name a mode.")                                                   \
     X("synchronous_mode_strict", "", BOOL, synchronous_mode_strict, "", "false", NULL, RELOAD,     \
       "With true, commits wait for a replica if none is there. With false they do not wait.")      \
     X("synchronous_node_count", "", COUNT, synchronous_node_count, "1..15", "1", NULL, RELOAD,     \
@@ -679,7 +682,8 @@
       "pgbackrest.conf says what expires.")                                                        \
     X("auto_backup.keep_days", "", COUNT, backup.keep_days, "0..36500", "0", NULL, RELOAD,         \
       "A restore can go back at least this many days, even if that takes more full backups than "  \
-      "auto_backup.keep. These expire early if their volume is nearly full. `setup` sets 7.")      \
+      "auto_backup.keep. These expire early if their volume is nearly full. `setup` and `backup "  \
+      "enable` set 7.")                                                                            \
     X("auto_backup.every", "", SECONDS, backup.every_ms, "10..31536000", "24h", NULL, RELOAD,      \
       "A backup is due this often.")                                                               \
     X("auto_backup.at", "", TEXT, backup.at, "", "02:00", NULL, RELOAD,                            \
@@ -691,10 +695,10 @@
       "without its volume gets no backups. `setup` and `backup enable` make it, and set this.")    \
     X("auto_backup.verify", "", BOOL, backup.verify, "", "false", NULL, RELOAD,                    \
       "After each full backup the primary reads the whole repository, before anything expires. "   \
-      "An object store may bill that. `setup` sets this.")                                         \
+      "An object store may bill that. `setup` and `backup enable` set this.")                      \
     X("auto_backup.fast", "", BOOL, backup.fast, "", "false", NULL, RELOAD,                        \
       "Backups use zstd, and half of the processors up to four. Your own options of pgBackRest "   \
-      "win. `setup` sets this for a new stanza.")                                                  \
+      "win. `setup` and `backup enable` set this for a new stanza.")                               \
     X("auto_backup.allow_gap", "", BOOL, backup.allow_gap, "", "false", NULL, RELOAD,              \
       "If WAL that waits for the archive is about to fill the disk, pgbaton drops it to keep "     \
       "the database running. You cannot restore to a time between then and the next backup. "      \
