@@ -46,6 +46,7 @@ ELSEWHERE = {
     r"sudo (apt|install|systemctl|journalctl)|sudoedit|psql": "they need systemd; see install.py",
     r"sudo (dnf|setsebool)": "they need a machine of Red Hat's family",
     r"sudo pgbatonctl restart-daemon": "install.py",
+    r"sudo (sh -c 'tar|diff -rq)": "test_larger_disk.py",
     r"sudo (resize2fs|mkfs|u?mount|(cp -a|mv|mkdir) /var/lib/postgresql)": "life_debian.py",
     r"sudo reboot": "next_debian.py",
     r"ansible-playbook": "playbook.py",
