@@ -278,6 +278,20 @@ static void put_candidates(json_t *event, const struct event_change *change)
     put(event, "candidates", list);
 }
 
+/* The event in which the new primary names the logical slots that it has blocked; or NULL. */
+static const struct event_note *find_lost_slots(
+    const struct event_store *store, const struct event_change *change)
+{
+    for (uint32_t i = 0; i < store->note_count; i++) {
+        const struct event_note *note = &store->notes[i];
+
+        if (text_equal(note->kind, ACT_SLOT_LOST) && note->epoch == change->head.id) {
+            return note;
+        }
+    }
+    return NULL;
+}
+
 static void put_loss(
     json_t *event, const struct event_store *store, const struct event_change *change,
     struct story_kinds kinds)
@@ -286,8 +300,18 @@ static void put_loss(
     json_t *item = json_object();
     struct sentence sentence;
     struct text *text = begin(&sentence);
+    const struct event_note *slots = find_lost_slots(store, change);
 
-    story_add_loss(change, loss, text);
+    if (slots != NULL) {
+        put(item, "slots", string(slots->text));
+        text_addf(text, "%s; ", slots->text);
+    }
+    if (slots != NULL && loss.state == EVENT_LOSS_NONE && change->restored_timeline == 0) {
+        text_add(text, "no acknowledged commit was lost");
+    } else {
+        text_add(text, slots != NULL ? "also lost: " : "");
+        story_add_loss(change, loss, text);
+    }
     put_amounts(item, loss);
     put(item, "acknowledged", json_boolean(loss.acknowledged));
     put(item, "text", string(sentence.data));

@@ -32,17 +32,21 @@ static void tell_change(
     const struct event_change *known = event_find_change(show->raft->events, notice->epoch);
     json_t *change = events_make_change(show, known);
     const json_t *lines = json_object_get(change, "lines");
+    const char *slots = field(json_object_get(change, "loss"), "slots");
 
     text_addf(
         &words->id, "change/%" PRIu64 "/%s", notice->epoch,
         field(json_object_get(change, "loss"), "state"));
     text_add(&words->subject, field(change, "text"));
     if (notice->told == EVENT_TOLD_NO_LOSS) {
-        text_add(&words->subject, ", nothing was lost");
+        text_add(&words->subject, slots[0] == '\0' ? ", nothing was lost" : ", no commit was lost");
     } else if (known->restored_timeline == 0) {
         text_addf(
             &words->subject, ", commits %s lost",
             notice->told == EVENT_TOLD_LOSS ? "were" : "may be");
+    }
+    if (slots[0] != '\0') {
+        text_addf(&words->subject, "; %s", slots);
     }
     text_addf(&words->text, "%s\n", words->subject.data);
     if (known->told != EVENT_TOLD_NOTHING) {

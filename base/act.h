@@ -27,6 +27,9 @@
 /* WAL was given up or removed, because its disk had no room. */
 #define ACT_WAL "wal"
 
+/* A promotion has blocked logical slots. This becomes part of the story of that change. */
+#define ACT_SLOT_LOST "slot_lost"
+
 /* `epoch` is that of act_log_crash(), and else 0. */
 typedef void act_sink(void *owner, const char *kind, uint64_t epoch, const char *message);
 

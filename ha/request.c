@@ -232,6 +232,20 @@ static const char *why_not_begun(const struct ha *ha)
                  "ask again";
 }
 
+/* A slot whose consumer confirms nothing may never get its copy, so this says how to continue. */
+static void describe_slots(const struct ha *ha, char *why, size_t size)
+{
+    static const char help[] =
+        "usable copy of a logical slot yet; see `list`, or add the slot to ignore_slots";
+    const uint64_t to = ha->cluster.request.to;
+
+    if (to == 0) {
+        text_print(why, size, "no replica has a %s", help);
+    } else {
+        text_print(why, size, "\"%s\" has no %s", ha_name(ha, to), help);
+    }
+}
+
 void request_tick(struct ha *ha)
 {
     const struct cluster_request *request = &ha->cluster.request;
@@ -267,6 +281,9 @@ void request_tick(struct ha *ha)
         !has_lost_candidate(ha, why_not) &&
         time_since(ha->now_ms, ha->leader.request_due_ms) < PATIENCE_MS) {
         return;
+    }
+    if (why_not == CHOOSE_NO_SLOTS) {
+        describe_slots(ha, why, sizeof why);
     }
     end_request(ha, why_not == CHOOSE_ELIGIBLE ? why_not_begun(ha) : why);
 }

@@ -154,10 +154,11 @@ static void warn_of_slots(const struct node *leader, const struct standby_change
         return;
     }
     (void)printf(
-        "Warning: %s has logical slots with `failover`. %s\n", member_field(leader, "name"),
+        "Warning: %s has logical slots. %s\n", member_field(leader, "name"),
         change->demotes
             ? "Their subscribers can go on at the other cluster only if its standby leader has "
-              "copies, which needs sync_replication_slots and primary_slot_name there. Look "
+              "copies, which needs slots with `failover`, and sync_replication_slots and "
+              "primary_slot_name there. Look "
               "for them in its pg_replication_slots before you promote it. A slot that it lacks is "
               "dropped here after member_slots_ttl, and until then `promote-cluster` here brings "
               "it back."

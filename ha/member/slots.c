@@ -130,7 +130,9 @@ static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
                 a->unarchived.lsn == b->unarchived.lsn && a->primary == b->primary &&
                 a->is_primary_away == b->is_primary_away &&
                 a->needs_no_copies == b->needs_no_copies &&
-                a->failover_slots == b->failover_slots && a->slotless_count == b->slotless_count;
+                a->failover_slots == b->failover_slots && a->needs_feedback == b->needs_feedback &&
+                a->copies_ordinary == b->copies_ordinary && a->is_change_due == b->is_change_due &&
+                a->slotless_count == b->slotless_count;
 
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
@@ -163,6 +165,10 @@ void slots_tick(struct ha *ha)
     slots.unarchived = primary != NULL ? primary->unarchived : (struct pg_position){0};
     slots.is_primary_away = primary == NULL || !primary->writable;
     slots.failover_slots = primary != NULL ? (uint32_t)primary->failover_slots : 0;
+    slots.needs_feedback =
+        primary != NULL && primary->failover_slots != 0 && !primary->slots_spare_feedback;
+    slots.copies_ordinary = leader_all_have_level(ha, CLUSTER_LEVEL_SAFE_DEFAULTS);
+    slots.is_change_due = request_is_due(ha);
     if (primary != NULL && !ha->settings.nofailover) {
         list_permanent(primary->permanent_slots, &slots);
     }

@@ -71,6 +71,23 @@ enum status files_mark_slot(
     return status;
 }
 
+enum status files_note_slot_care(
+    const struct files *files, const char *slot, enum slot_care care, struct err *err)
+{
+    const char *word = slot_care_word(care);
+    char path[FILES_PATH_SIZE];
+    enum status status = slot_path(files, slot, SLOT_CARE_FILE, path, err);
+
+    files_act_begin(files);
+    if (status == STATUS_OK && has_file(files, slot, "state")) {
+        status = care == SLOT_CARE_NONE
+                     ? file_remove(path, err)
+                     : write_file(files, slot, SLOT_CARE_FILE, word, strlen(word), err);
+    }
+    files_act_end(files);
+    return status;
+}
+
 bool files_is_slot_unready(const struct files *files, const char *slot)
 {
     bool is_unready;
@@ -178,6 +195,20 @@ enum status files_own_slots(const struct files *files, struct err *err)
     return status;
 }
 
+/* A slot whose word cannot be read counts as one without copies. */
+static enum slot_care read_care(const struct files *files, const char *slot)
+{
+    char word[SLOT_CARE_WORD_SIZE] = "";
+    char path[FILES_PATH_SIZE];
+    size_t size = 0;
+    struct err err;
+
+    return slot_path(files, slot, SLOT_CARE_FILE, path, &err) == STATUS_OK &&
+                   file_read(path, word, sizeof word - 1, &size, &err) == STATUS_OK
+               ? slot_care_read(word)
+               : SLOT_CARE_NONE;
+}
+
 struct slot_walk {
     const struct files *files;
     files_slot_visit *visit;
@@ -207,7 +238,7 @@ static enum status visit_slot(
         return ERR(err, INVALID, "\"%s\" is not the file of a replication slot", path);
     }
     if (summary.is_persistent) {
-        walk->visit(walk->context, name, &summary);
+        walk->visit(walk->context, name, &summary, read_care(walk->files, name));
     }
     return STATUS_OK;
 }

@@ -5,6 +5,7 @@
 #define PGBATON_PGCTL_FILES_SLOTS_SYS_H
 
 #include "pgctl/datadir/files_sys.h"
+#include "pgctl/slot_care.h"
 
 /*
  * Makes the physical slot of this name a logical one, which is not ready. It does nothing if there
@@ -25,9 +26,15 @@ MUST_CHECK enum status files_mark_slot(
     const struct files *files, const char *slot, bool is_ready, struct err *err);
 bool files_is_slot_unready(const struct files *files, const char *slot);
 
+/* Writes the word of an ordinary slot, or removes it for SLOT_CARE_NONE. It does nothing if there
+ * is no such slot. */
+MUST_CHECK enum status files_note_slot_care(
+    const struct files *files, const char *slot, enum slot_care care, struct err *err);
+
 /* Calls `visit` for each slot that the next start of the server will have. The status is INVALID if
  * the file of a slot is damaged. */
-typedef void files_slot_visit(void *context, const char *name, const struct slot_summary *slot);
+typedef void files_slot_visit(
+    void *context, const char *name, const struct slot_summary *slot, enum slot_care care);
 MUST_CHECK enum status files_each_slot(
     const struct files *files, files_slot_visit *visit, void *context, struct err *err);
 

@@ -196,6 +196,19 @@ static void test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_w
     assert_int_equal(lab_primary(lab), 3);
 }
 
+static void test_an_idle_slot_ranks_a_replica_lower_and_refuses_no_switchover(void **state)
+{
+    (void)state;
+    for (uint64_t to = 0; to <= 2; to += 2) {
+        running(3);
+        lab_node(lab, 2)->pg.facts.slots_idle = true;
+        lack_copies(2);
+        lab_switchover(lab, PRIMARY, PRIMARY, to, 7);
+        lab_run(lab, 5000);
+        assert_int_equal(lab_primary(lab), to == 0 ? 3 : 2);
+    }
+}
+
 static void test_no_replica_restarts_during_a_switchover_that_can_go_on(void **state)
 {
     uint64_t before;
@@ -297,6 +310,7 @@ int main(void)
         cmocka_unit_test(test_no_replica_restarts_in_a_pause),
         cmocka_unit_test(
             test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_waits_for),
+        cmocka_unit_test(test_an_idle_slot_ranks_a_replica_lower_and_refuses_no_switchover),
         cmocka_unit_test(test_no_replica_restarts_during_a_switchover_that_can_go_on),
         cmocka_unit_test(test_people_read_of_a_missing_copy_and_of_the_restart_for_it),
         cmocka_unit_test(test_a_replica_of_an_older_version_has_no_copy_of_a_slot_with_failover),

@@ -507,7 +507,7 @@ static bool has_logical_slot(const struct local *local, const struct conf_dynami
             return true;
         }
     }
-    return local->facts.has_failover_slots || local->slots.failover_slots != 0;
+    return local->facts.slots_need_feedback;
 }
 
 void local_conf_params(
@@ -682,7 +682,7 @@ static uint32_t hash_slot_lines(const struct local *local)
 
 bool local_lacks_slot_lines(const struct local *local)
 {
-    return pg_has_synced_slots(local->data_version) && local->conf_files->has_written &&
+    return local->conf_files->has_written &&
            local->conf_files->slot_lines_crc != hash_slot_lines(local);
 }
 

@@ -5,6 +5,9 @@
  * The status of a replica tells of its last round, which is some seconds old. A slot that was made
  * since then has no copy. And the copy of a slot that was dropped and made again still stands where
  * the old slot stood, so the new subscriber would get rows that it has copied already.
+ *
+ * An ordinary slot without a reader refuses nothing. The primary only waits a moment until the
+ * successor holds its name, or has dropped the copy of a slot that is gone.
  */
 #include <stdlib.h>
 
@@ -26,7 +29,15 @@
 #define POLL_MS     100
 #define PATIENCE_MS 6000 /* An older daemon moves its copies only every five seconds. */
 
+enum demand {
+    DEMAND_NOTHING,
+    DEMAND_COPY,
+    DEMAND_NAME, /* Not without it, unless that takes too long ... */
+    DEMAND_GONE, /* ... and the same holds for this. */
+};
+
 struct compared_slot {
+    enum demand demand;
     char name[PG_NAME_SIZE];
     char identity[LOGICAL_IDENTITY_SIZE];
     uint64_t restart_lsn;
@@ -38,6 +49,7 @@ struct comparison {
     local_step *next;
     uint64_t began_ms;
     bool has_passed;
+    bool needs_copies;
     uint32_t count;
     struct compared_slot slots[];
 };
@@ -50,13 +62,16 @@ enum column {
     COLUMN_RESTART_LSN,
     COLUMN_CONFIRMED_LSN,
     COLUMN_FAILOVER,
+    COLUMN_USABLE, /* A subscriber could go on with it. */
+    COLUMN_FINISHED,
+    COLUMN_ACTIVE,
 };
 
-/* A row for each logical slot with which a subscriber could go on. A subscriber that was ahead at a
+/* A row for each slot. A subscriber that was ahead at a
  * failover has confirmed WAL that does not exist yet, and no copy could follow it there. */
 static void ask(struct local *local, struct sql *connection, sql_next *next)
 {
-    char data[1280];
+    char data[1536];
     struct text sql;
 
     text_init(&sql, data, sizeof data);
@@ -64,12 +79,27 @@ static void ask(struct local *local, struct sql *connection, sql_next *next)
         &sql,
         "SELECT slot_name, plugin, " LOGICAL_DATABASE ", " LOGICAL_IDENTITY ", restart_lsn,"
         " CASE WHEN pg_catalog.pg_is_in_recovery() THEN confirmed_flush_lsn"
-        " ELSE least(confirmed_flush_lsn, pg_catalog.pg_current_wal_flush_lsn()) END, %s"
-        " FROM pg_catalog.pg_get_replication_slots() WHERE " LOGICAL_IS_USABLE
-        " AND NOT " LOGICAL_IS_UNREADY,
+        " ELSE least(confirmed_flush_lsn, pg_catalog.pg_current_wal_flush_lsn()) END, %s,"
+        " coalesce(" LOGICAL_IS_USABLE " AND NOT " LOGICAL_IS_UNREADY ", false),"
+        " " LOGICAL_IS_FINISHED ", active FROM pg_catalog.pg_get_replication_slots()",
         pg_has_synced_slots(local->data_version) ? LOGICAL_HAS_FAILOVER : "false");
     ASSERT(!text_overflowed(&sql));
     step_sql(local, connection, data, LOCAL_QUERY_MS, next);
+}
+
+static bool read_flag(const struct sql_result *result, uint32_t row, enum column column)
+{
+    return text_equal(sql_cell(result, row, column), "t");
+}
+
+static bool has_name(const struct sql_result *result, const char *name)
+{
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        if (text_equal(sql_cell(result, row, COLUMN_NAME), name)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void ask_for_round(struct local *local)
@@ -103,6 +133,7 @@ static uint64_t find_copy(const struct sql_result *result, const struct compared
 {
     for (uint32_t row = 0; row < result->row_count; row++) {
         if (text_equal(sql_cell(result, row, COLUMN_NAME), slot->name) &&
+            read_flag(result, row, COLUMN_USABLE) &&
             text_equal(sql_cell(result, row, COLUMN_IDENTITY), slot->identity)) {
             return logical_read_lsn(result, row, COLUMN_CONFIRMED_LSN);
         }
@@ -111,6 +142,16 @@ static uint64_t find_copy(const struct sql_result *result, const struct compared
 }
 
 static void ask_successor(struct local *local);
+static void go_on_uncompared(struct local *local);
+
+static bool is_behind(
+    const struct sql_result *result, const struct compared_slot *slot, uint64_t lsn)
+{
+    if (slot->demand == DEMAND_GONE) {
+        return has_name(result, slot->name);
+    }
+    return lsn != 0 ? lsn < slot->confirmed_lsn : !has_name(result, slot->name);
+}
 
 /* In the end a copy may be a little behind, as after a failover. But one from before the oldest WAL
  * of the slot may be that of an earlier slot. */
@@ -120,6 +161,10 @@ static void on_copies(struct local *local, const struct sql_result *result)
     const bool is_patient = time_since(clock_boot_ms(), comparison->began_ms) < PATIENCE_MS;
     bool waits = false;
 
+    if (result->failure != SQL_FAILURE_NONE && !comparison->needs_copies) {
+        go_on_uncompared(local);
+        return;
+    }
     if (result->failure != SQL_FAILURE_NONE) {
         local_fail(
             local, "\"%s\" does not tell its logical slots: %s", local->action.successor.name,
@@ -130,6 +175,10 @@ static void on_copies(struct local *local, const struct sql_result *result)
         const struct compared_slot *slot = &comparison->slots[i];
         const uint64_t lsn = find_copy(result, slot);
 
+        if (slot->demand != DEMAND_COPY) {
+            waits = waits || (is_patient && is_behind(result, slot, lsn));
+            continue;
+        }
         if (lsn == 0 || (!is_patient && lsn < slot->restart_lsn)) {
             refuse(local, slot, lsn == 0 ? "no usable copy" : "only an outdated copy");
             return;
@@ -159,15 +208,59 @@ static void go_on_uncompared(struct local *local)
     go_on(local);
 }
 
-static bool is_copied(struct local *local, const struct sql_result *result, uint32_t row)
+/* A reader may have come since the last round. The next round then decides on a copy. */
+static enum demand demand_ordinary(
+    struct local *local, const struct sql_result *result, uint32_t row)
+{
+    const struct logical_slot *known =
+        logical_find(local->logical, sql_cell(result, row, COLUMN_NAME));
+    const enum slot_care care = known != NULL ? known->care : SLOT_CARE_NONE;
+    const bool has_moved =
+        known != NULL && known->watch.first_ms != 0 &&
+        logical_read_lsn(result, row, COLUMN_CONFIRMED_LSN) > known->watch.confirmed_lsn;
+
+    if (care == SLOT_CARE_NO_ROOM) {
+        return DEMAND_NOTHING;
+    }
+    return !logical_refuses_feedback(local) &&
+                   (slot_care_is_needed(care) || has_moved || read_flag(result, row, COLUMN_ACTIVE))
+               ? DEMAND_COPY
+               : DEMAND_NAME;
+}
+
+static enum demand find_demand(struct local *local, const struct sql_result *result, uint32_t row)
 {
     const char *name = sql_cell(result, row, COLUMN_NAME);
 
-    return slots_is_logical_setting(local, name) ||
-           (text_equal(sql_cell(result, row, COLUMN_FAILOVER), "t") &&
-            logical_may_keep(
-                local, name, sql_cell(result, row, COLUMN_PLUGIN),
-                sql_cell(result, row, COLUMN_DATABASE)));
+    if (!read_flag(result, row, COLUMN_USABLE)) {
+        return DEMAND_NOTHING;
+    }
+    if (slots_is_logical_setting(local, name)) {
+        return DEMAND_COPY;
+    }
+    if (!read_flag(result, row, COLUMN_FINISHED) ||
+        !logical_may_keep(
+            local, name, sql_cell(result, row, COLUMN_PLUGIN),
+            sql_cell(result, row, COLUMN_DATABASE))) {
+        return DEMAND_NOTHING;
+    }
+    if (read_flag(result, row, COLUMN_FAILOVER)) {
+        return DEMAND_COPY;
+    }
+    return local->slots.copies_ordinary ? demand_ordinary(local, result, row) : DEMAND_NOTHING;
+}
+
+/* The copy of a slot that was just dropped would keep WAL on the next primary for ever. */
+static void add_dropped(const struct logical *logical, const struct sql_result *result)
+{
+    for (uint32_t i = 0; i < logical->count; i++) {
+        if (logical->slots[i].is_ordinary && !has_name(result, logical->slots[i].name)) {
+            struct compared_slot *slot = &logical->comparison->slots[logical->comparison->count++];
+
+            *slot = (struct compared_slot){.demand = DEMAND_GONE};
+            text_copy_cut(slot->name, sizeof slot->name, logical->slots[i].name);
+        }
+    }
 }
 
 static void on_slots(struct local *local, const struct sql_result *result)
@@ -178,14 +271,19 @@ static void on_slots(struct local *local, const struct sql_result *result)
         local_fail(local, "could not read the logical slots: %s", result->text);
         return;
     }
-    comparison =
-        realloc(comparison, sizeof *comparison + result->row_count * sizeof *comparison->slots);
+    comparison = realloc(
+        comparison, sizeof *comparison +
+                        (result->row_count + local->logical->count) * sizeof *comparison->slots);
     ASSERT(comparison != NULL);
     local->logical->comparison = comparison;
     for (uint32_t row = 0; row < result->row_count; row++) {
-        if (is_copied(local, result, row)) {
+        const enum demand demand = find_demand(local, result, row);
+
+        if (demand != DEMAND_NOTHING) {
             struct compared_slot *slot = &comparison->slots[comparison->count++];
 
+            slot->demand = demand;
+            comparison->needs_copies = comparison->needs_copies || demand == DEMAND_COPY;
             text_copy_cut(slot->name, sizeof slot->name, sql_cell(result, row, COLUMN_NAME));
             text_copy_cut(
                 slot->identity, sizeof slot->identity, sql_cell(result, row, COLUMN_IDENTITY));
@@ -193,6 +291,7 @@ static void on_slots(struct local *local, const struct sql_result *result)
             slot->confirmed_lsn = logical_read_lsn(result, row, COLUMN_CONFIRMED_LSN);
         }
     }
+    add_dropped(local->logical, result);
     if (comparison->count == 0) {
         go_on(local);
         return;

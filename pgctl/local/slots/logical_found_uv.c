@@ -1,5 +1,6 @@
 /*
- * Logical slots that the settings do not name, and that have `failover` (PostgreSQL 17 and later).
+ * Logical slots that the settings do not name: those with `failover` (PostgreSQL 17 and later), and
+ * the ordinary ones of logical_ordinary_uv.c.
  *
  * They join the list of logical_uv.c when a round finds them. From then on they are copied, judged
  * and blocked like those of the settings. Three things differ:
@@ -7,7 +8,7 @@
  * - Their owners make and drop them. So a copy goes when the slot is gone from the primary.
  * - No setting remembers their names. So a physical slot that stands for one has the file of a copy
  *   that is not ready, and is found by that.
- * - With sync_replication_slots PostgreSQL makes the copies, and the daemon only judges them. It
+ * - With sync_replication_slots PostgreSQL copies those with `failover`, and the daemon judges. It
  *   cannot do so on a standby that follows another standby, so there the daemon does.
  *
  * The daemon does not turn that parameter on. Its worker needs a line in pg_hba.conf and
@@ -24,6 +25,7 @@
 #include "base/clock_sys.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "conf/tree.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
@@ -32,7 +34,11 @@
 
 bool logical_keeps_found(const struct local *local)
 {
-    return pg_has_synced_slots(local->data_version) && local->pg.use_slots;
+    const struct node *level = logical_find_parameter(local, "wal_level");
+
+    return local->pg.use_slots &&
+           (pg_has_synced_slots(local->data_version) || local->control.is_logical ||
+            (level != NULL && text_equal_nocase(node_text(level), "logical")));
 }
 
 bool logical_must_look(const struct local *local)
@@ -65,8 +71,39 @@ struct logical_slot *logical_add_found(struct logical *logical, const char *name
 /* What a standby knows of its upstream's slots is for its promotion, and ends with that. */
 static bool is_there_still(const struct local *local, const struct logical_slot *slot)
 {
-    return slot->here.has_failover || slot->here.kind == LOGICAL_KIND_PHYSICAL ||
-           (local->facts.writable ? slot->must_block : slot->there.has_failover);
+    return slot->here.is_tracked || slot->here.kind == LOGICAL_KIND_PHYSICAL ||
+           (local->facts.writable ? slot->must_block : slot->there.is_tracked);
+}
+
+/* It changes with the word of an ordinary slot, so that the standbys look at once. They hold no
+ * name for which there is no room, so one that follows a standby would never hear of that slot. */
+static uint32_t hash_slot(const char *name, enum slot_care care)
+{
+    const char *word = slot_care_word(care == SLOT_CARE_UNJUDGED ? SLOT_CARE_NEW : care);
+
+    return care == SLOT_CARE_NO_ROOM ? 0
+                                     : crc32c(crc32c(0, name, strlen(name)), word, strlen(word));
+}
+
+/* A standby first has to look at a slot of its own, which tells whether the files refuse it. */
+static bool needs_feedback(const struct local *local, const struct logical_slot *slot)
+{
+    if (!slot->is_ordinary) {
+        return slot->is_found;
+    }
+    return !logical_refuses_feedback(local) &&
+           (slot_care_expects_copy(slot->here.care) ||
+            (local->facts.in_recovery && logical_is_alive(&slot->here) && slot->here.is_tracked));
+}
+
+void logical_judge_feedback(struct local *local)
+{
+    bool is_needed = local->slots.needs_feedback && !logical_refuses_feedback(local);
+
+    for (uint32_t i = 0; i < local->logical->count; i++) {
+        is_needed = is_needed || needs_feedback(local, &local->logical->slots[i]);
+    }
+    local->facts.slots_need_feedback = is_needed;
 }
 
 void logical_sum_up_found(struct local *local)
@@ -76,10 +113,14 @@ void logical_sum_up_found(struct local *local)
     uint32_t sum = 0;
 
     for (uint32_t i = 0; i < logical->count; i++) {
-        const struct logical_slot *slot = &logical->slots[i];
+        struct logical_slot *slot = &logical->slots[i];
+        const struct logical_side *original = local->facts.writable ? &slot->here : &slot->there;
 
-        if (slot->is_found && (local->facts.writable ? slot->here : slot->there).has_failover) {
-            sum += crc32c(0, slot->name, strlen(slot->name));
+        if (slot->is_found && original->is_tracked) {
+            sum += hash_slot(slot->name, original->care);
+            slot->is_ordinary = original->care != SLOT_CARE_NONE;
+        } else if (slot->is_found && slot->here.is_tracked) {
+            slot->is_ordinary = slot->here.care != SLOT_CARE_NONE;
         }
         if (!slot->is_found || is_there_still(local, slot)) {
             logical->slots[count++] = *slot;
@@ -88,6 +129,7 @@ void logical_sum_up_found(struct local *local)
     logical->count = count;
     local->facts.has_failover_slots = count > 0 && logical->slots[count - 1].is_found;
     local->facts.failover_slots = sum;
+    logical_judge_feedback(local);
 }
 
 bool logical_lacks_news(const struct local *local)
@@ -98,8 +140,8 @@ bool logical_lacks_news(const struct local *local)
 
 bool logical_is_postgres_job(const struct local *local, const struct logical_slot *slot)
 {
-    return slot->here.is_synced ||
-           (slot->is_found && local->logical->postgres_copies && !local->upstream.is_standby);
+    return slot->here.is_synced || (slot->is_found && !slot->is_ordinary &&
+                                    local->logical->postgres_copies && !local->upstream.is_standby);
 }
 
 /*
@@ -125,12 +167,14 @@ bool logical_is_let_go(struct local *local, struct logical_slot *slot)
     if (!slot->is_found) {
         return false;
     }
-    if (slot->there.has_failover) {
+    if (slot->there.is_tracked) {
         slot->seen_epoch = local->upstream.epoch;
         slot->orphan_ms = 0;
         /* PostgreSQL copies no slot at all while one of these names is taken. */
         slot->is_let_go = logical_is_postgres_job(local, slot) && logical_is_alive(&slot->there) &&
                           slot->here.kind != LOGICAL_KIND_NONE && !slot->here.is_synced;
+        slot->is_let_go =
+            slot->is_let_go || logical_is_foreign(slot) || slot->there.care == SLOT_CARE_NO_ROOM;
     } else {
         slot->orphan_ms = slot->orphan_ms == 0 ? clock_boot_ms() : slot->orphan_ms;
         slot->is_let_go = !slot->here.is_synced && is_orphan_over(local, slot);

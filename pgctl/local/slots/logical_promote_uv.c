@@ -4,7 +4,9 @@
 #include "pgctl/local/slots/logical_promote_uv.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -184,7 +186,7 @@ static bool is_lost(
         return slot->mark == LOGICAL_MARK_UNREADY;
     }
     if (slot->is_found) {
-        return slot->there.has_failover || slot->here.has_failover;
+        return slot->there.is_tracked || slot->here.is_tracked;
     }
     return has_row(result, slot->name, "physical") ||
            !logical_was_unmade(local->logical, &local->action.unmade_slots, slot);
@@ -199,6 +201,44 @@ static bool is_of_site(const struct local *local, const struct logical_slot *slo
 static uint64_t replayed_lsn(const struct local *local)
 {
     return u64_max(local->last_replayed, local->facts.replayed_lsn);
+}
+
+/* True if the last primary had blocked this name already. */
+static bool was_blocked(const struct local *local, const struct logical_slot *slot)
+{
+    return slot->is_ordinary
+               ? slot->there.care == SLOT_CARE_LOST || slot->here.care == SLOT_CARE_LOST
+               : slot->there.kind == LOGICAL_KIND_PHYSICAL && !local->upstream.is_standby;
+}
+
+/* One event names all slots, because similar events are merged. */
+static void record_losses(const struct local *local)
+{
+    char data[3 * (PG_NAME_SIZE + 4)] = "";
+    struct text names;
+    uint32_t named = 0;
+    uint32_t count = 0;
+
+    text_init(&names, data, sizeof data);
+    for (uint32_t i = 0; i < local->logical->count; i++) {
+        const struct logical_slot *slot = &local->logical->slots[i];
+
+        if (!slot->must_block || was_blocked(local, slot)) {
+            continue;
+        }
+        if (count++ == named && names.length + strlen(slot->name) < 2 * (size_t)PG_NAME_SIZE) {
+            text_addf(&names, "%s\"%s\"", named++ == 0 ? "" : ", ", slot->name);
+        }
+    }
+    if (count > named) {
+        text_addf(&names, " and %u more", count - named);
+    }
+    if (count == 1) {
+        act_record(ACT_SLOT_LOST, "the logical slot %s was lost, and its name is blocked", data);
+    } else if (count > 1) {
+        act_record(
+            ACT_SLOT_LOST, "the logical slots %s were lost, and their names are blocked", data);
+    }
 }
 
 static void on_found(struct local *local, const struct sql_result *result)
@@ -235,6 +275,7 @@ static void on_found(struct local *local, const struct sql_result *result)
                 slot->name);
         }
     }
+    record_losses(local);
     logical->at = 0;
     settle_next(local);
 }
@@ -295,7 +336,7 @@ static void on_here(struct local *local, const struct sql_result *result)
     if (result->failure == SQL_FAILURE_NONE) {
         logical_take_here(local, result);
     } else {
-        log_error("could not look for logical slots with failover: %s", result->text);
+        log_error("could not look for logical slots: %s", result->text);
     }
     look_at_marks(local);
 }

@@ -55,7 +55,7 @@ static bool is_overdue(const struct local *local, const struct logical_slot *slo
 static bool judge(struct local *local, struct logical_slot *slot)
 {
     /* Before the demotion it was a copy, and the original is on the standby leader. */
-    const bool was_copy = slot->there.has_failover && !local->upstream.remote;
+    const bool was_copy = slot->there.is_tracked && !local->upstream.remote;
 
     slot->there = (struct logical_side){.kind = LOGICAL_KIND_NONE};
     slot->copy.size = 0;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
@@ -28,8 +29,17 @@ static const char waits_for_feedback[] =
 static const char waits_for_postgres[] =
     "PostgreSQL has not copied it; see its log, or set sync_replication_slots: off";
 
+static const char waits_for_age[] =
+    "it is copied when it is a minute old, or at once for a switchover";
+static const char lacks_feedback[] = "hot_standby_feedback is set to off on this replica";
+static const char name_is_taken[] =
+    "this replica has another logical slot of that name; drop that one";
+
 static const char lacks_room[] =
     "all replication slots are in use: raise max_replication_slots and restart";
+
+/* A physical slot that waits for its copy is advanced when it keeps this much WAL in vain. */
+#define SPARE_BYTES (UINT64_C(64) << 20)
 
 /* The name under which a blocked slot is kept. A name has at most 63 bytes. */
 #define KEPT_NAME "%.58s_kept"
@@ -217,6 +227,7 @@ static void on_placed(void *owner, const struct sql_result *result)
         note_refusal(local, result);
     } else {
         local->logical->has_placed = true;
+        local->logical->is_asked |= current(local)->is_ordinary; /* It lacks its word yet. */
         if (!local->facts.in_recovery) {
             current(local)->why[0] = '\0'; /* It may be from its time as a standby. */
         }
@@ -237,6 +248,19 @@ void logical_add_place(const char *name, bool keeps_wal, struct text *sql)
     ASSERT(!text_overflowed(sql));
 }
 
+static const char *why_replaced(const struct local *local, const struct logical_slot *slot)
+{
+    const char *why = slot->is_ordinary ? slot_care_why_left_out(slot->there.care) : NULL;
+
+    if (!local->facts.in_recovery) {
+        return "it was not ready when this server was promoted";
+    }
+    if (slot->is_ordinary && logical_refuses_feedback(local)) {
+        return lacks_feedback;
+    }
+    return why != NULL ? why : "it has lost its WAL, or the primary has another slot now";
+}
+
 /* False if no statement was sent. In a pause a standby drops no slot that keeps WAL. */
 static bool place(struct local *local, bool keeps_wal)
 {
@@ -253,7 +277,14 @@ static bool place(struct local *local, bool keeps_wal)
     logical_hang_up(
         local); /* A promotion takes a round with a connection for one that it can end. */
     text_init(&sql, statement, sizeof statement);
-    logical_add_place(slot->name, keeps_wal, &sql);
+    if (slot->is_ordinary && slot->here.kind == LOGICAL_KIND_NONE) {
+        /* The last look may have passed over a user's own slot of this name. */
+        text_addf(
+            &sql, "SELECT pg_catalog.pg_create_physical_replication_slot('%s', %s)", slot->name,
+            keeps_wal ? "true" : "false");
+    } else {
+        logical_add_place(slot->name, keeps_wal, &sql);
+    }
     if (sql_query(local->watch, statement, LOCAL_QUERY_MS, on_placed, local, &err) != STATUS_OK) {
         note_failure(local, err.text);
         return false;
@@ -261,8 +292,7 @@ static bool place(struct local *local, bool keeps_wal)
     if (slot->here.kind == LOGICAL_KIND_LOGICAL) {
         log_warning(
             "the copy of the logical slot \"%s\" is dropped, because %s", slot->name,
-            local->facts.in_recovery ? "it has lost its WAL, or the primary has another slot now"
-                                     : "it was not ready when this server was promoted");
+            why_replaced(local, slot));
     }
     return true;
 }
@@ -322,11 +352,46 @@ static void look_at_copy(const struct local *local, struct logical_slot *slot)
     if (slot->copy.size != 0 && slot->copy.restart_lsn >= slot->here.restart_lsn &&
         slot->there.confirmed_lsn <= local->facts.replayed_lsn) {
         slot->copy_epoch = local->upstream.epoch;
-        text_copy_cut(slot->why, sizeof slot->why, waits_for_restart);
+        text_copy_cut(
+            slot->why, sizeof slot->why,
+            slot->is_ordinary && !slot_care_is_copied(slot->there.care) ? waits_for_age
+                                                                        : waits_for_restart);
         return;
     }
     slot->copy.size = 0;
     text_copy_cut(slot->why, sizeof slot->why, waits_for_reader);
+}
+
+static void on_advanced(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    if (logical_is_over(local)) {
+        return;
+    }
+    if (result->failure != SQL_FAILURE_NONE) {
+        note_refusal(local, result);
+    }
+    local->logical->at++;
+    logical_next_slot(local);
+}
+
+/* The copy may never come, as on a delayed replica. It needs no older WAL than the original. */
+static bool advance_place(struct local *local, const struct logical_slot *slot)
+{
+    struct slot_step step = {
+        .verb = SLOT_MOVE, .lsn = u64_min(slot->there.restart_lsn, local->facts.replayed_lsn)};
+    char statement[1024];
+    struct text sql;
+
+    if (step.lsn < slot->here.restart_lsn + SPARE_BYTES) {
+        return false;
+    }
+    logical_hang_up(local);
+    text_copy_cut(step.name, sizeof step.name, slot->name);
+    text_init(&sql, statement, sizeof statement);
+    slots_add_statement(&step, &sql);
+    return watch_ask(local, statement, on_advanced);
 }
 
 bool logical_is_alive(const struct logical_side *side)
@@ -351,11 +416,49 @@ static bool release_wal(struct local *local, struct logical_slot *slot)
     return logical_keeps_wal(&slot->here) && place(local, false);
 }
 
+/* True if this standby gets no copy of an ordinary slot, at least for now. */
+static bool holds_only_name(const struct local *local, const struct logical_slot *slot)
+{
+    const bool has_no_source = slot->here.kind == LOGICAL_KIND_NONE &&
+                               slot->there.kind != LOGICAL_KIND_LOGICAL &&
+                               !logical_is_awaited(local, slot);
+
+    return slot->is_ordinary && slot->there.is_tracked &&
+           (!slot_care_keeps_wal(slot->there.care) || logical_refuses_feedback(local) ||
+            has_no_source);
+}
+
+/* The copy of a lost slot is the way back. But it keeps WAL, and nobody may want it any more. */
+static bool hold_name(struct local *local, struct logical_slot *slot)
+{
+    const uint64_t now_ms = clock_boot_ms();
+    const bool refuses = logical_refuses_feedback(local);
+
+    slot->copy.size = 0;
+    slot->is_ready = false;
+    slot->mark = LOGICAL_MARK_UNKNOWN;
+    text_copy_cut(slot->why, sizeof slot->why, refuses ? lacks_feedback : waits_for_upstream);
+    if (slot->lost_ms != 0 && !refuses && logical_is_alive(&slot->here) && !slot->here.is_unready &&
+        time_since(now_ms, slot->lost_ms) < (uint64_t)local->dynamic.member_slots_ttl_ms) {
+        return false;
+    }
+    return (slot->here.kind != LOGICAL_KIND_PHYSICAL || logical_keeps_wal(&slot->here)) &&
+           place(local, false);
+}
+
+/* A copy also has to agree with its original on `failover`. */
+static bool is_same(const struct logical_slot *slot)
+{
+    return text_equal(slot->here.identity, slot->there.identity) &&
+           (!slot->is_found || (slot->here.care != SLOT_CARE_NONE) == slot->is_ordinary);
+}
+
 /* True if a statement was sent for this slot. */
 static bool tend_copy(struct local *local, struct logical_slot *slot)
 {
-    const bool is_same = text_equal(slot->here.identity, slot->there.identity);
-
+    slot->care = SLOT_CARE_NONE;
+    slot->watch = (struct slot_watch){.first_ms = 0};
+    time_watch(&slot->lost_ms, slot->there.care == SLOT_CARE_LOST, clock_boot_ms());
     slot->was_passed = slot->must_block =
         false; /* The next primary cannot know when it is mended. */
     if (logical_is_let_go(local, slot) || logical_is_postgres_job(local, slot)) {
@@ -364,12 +467,18 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
             slot->here.is_synced && !slot->here.is_temporary && logical_is_alive(&slot->here);
         text_copy_cut(
             slot->why, sizeof slot->why,
-            slot->here.is_temporary ? waits_for_reader : waits_for_postgres);
+            logical_is_foreign(slot)  ? name_is_taken
+            : slot->here.is_temporary ? waits_for_reader
+                                      : waits_for_postgres);
         return false;
     }
+    logical_mirror_care(local, slot);
     /* A copy that is there already costs no restart, and the tag may be taken away again. */
     if (local->slots.needs_no_copies && slot->here.kind != LOGICAL_KIND_LOGICAL) {
         return release_wal(local, slot);
+    }
+    if (holds_only_name(local, slot)) {
+        return hold_name(local, slot);
     }
     if (logical_is_awaited(local, slot) && slot->here.kind != LOGICAL_KIND_LOGICAL) {
         text_copy_cut(slot->why, sizeof slot->why, waits_for_upstream);
@@ -382,9 +491,9 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
     }
     if (logical_keeps_wal(&slot->here)) {
         look_at_copy(local, slot);
-        return false;
+        return advance_place(local, slot);
     }
-    if (slot->here.kind != LOGICAL_KIND_LOGICAL || slot->here.is_lost || !is_same) {
+    if (slot->here.kind != LOGICAL_KIND_LOGICAL || slot->here.is_lost || !is_same(slot)) {
         slot->is_ready = false;
         slot->mark = LOGICAL_MARK_UNKNOWN;
         return place(local, true);
@@ -430,7 +539,7 @@ static bool tend_own(struct local *local, struct logical_slot *slot)
     slot->is_ready = slot->is_let_go = false;
     slot->mark = LOGICAL_MARK_UNKNOWN;
     slot->there = (struct logical_side){.kind = LOGICAL_KIND_NONE};
-    slot->orphan_ms = slot->unready_ms = 0;
+    slot->orphan_ms = slot->unready_ms = slot->lost_ms = 0;
     if (slot->here.kind == LOGICAL_KIND_NONE) {
         slot->was_passed = false;
         return slot->must_block ? place(local, false) : !slot->is_found && make(local, slot);
@@ -451,7 +560,8 @@ void logical_next_slot(struct local *local)
     while (logical->at < logical->count) {
         struct logical_slot *slot = current(local);
 
-        if (slot->is_found && slot->here.kind == LOGICAL_KIND_PHYSICAL && !slot->here.is_unready) {
+        if (slot->is_found && slot->here.kind == LOGICAL_KIND_PHYSICAL && !slot->here.is_unready &&
+            (!slot->is_ordinary || slot->here.care != SLOT_CARE_NONE)) {
             write_mark(local, slot, false); /* By this the next daemon finds it. */
         }
         if (local->facts.in_recovery ? tend_copy(local, slot) : tend_own(local, slot)) {

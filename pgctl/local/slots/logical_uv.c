@@ -22,8 +22,9 @@
  * This file holds a round, which begins every few seconds: it asks this server, then the one that
  * is followed, for their slots. logical_slot_uv.c then does what each slot needs next, and
  * logical_promote_uv.c what a start and a promotion need. logical_found_uv.c adds the slots that
- * have the option `failover` to those of the settings, and logical_site_uv.c looks after those in a
- * standby cluster. logical_compare_uv.c is the last look before a switchover.
+ * the settings do not name, logical_ordinary_uv.c decides on those without `failover`, and
+ * logical_site_uv.c looks after them in a standby cluster. logical_compare_uv.c is the last look
+ * before a switchover.
  */
 #include "pgctl/local/slots/logical_uv.h"
 
@@ -118,7 +119,7 @@ void logical_take_settings(struct local *local)
             continue;
         }
         if (known != NULL) {
-            known->is_found = known->is_let_go = false;
+            known->is_found = known->is_ordinary = known->is_let_go = false;
             known->orphan_ms = 0;
             *slot = *known;
         }
@@ -132,7 +133,7 @@ void logical_take_settings(struct local *local)
             slots[count++] = logical->slots[i];
         }
     }
-    /* A slot that has left the settings may have `failover`. */
+    /* A slot that has left the settings is found again. */
     logical->has_looked =
         logical->has_looked && logical_keeps_found(local) && logical->names_crc == names_crc;
     free(logical->slots);
@@ -170,25 +171,20 @@ bool logical_was_unmade(
            (unmade->bits[at / 64] >> at % 64 & 1) != 0;
 }
 
-/* Adds an SQL array with the names of the slots for which `is_listed` is true, or of all if it is
- * NULL, and with the name `more` if that is not NULL. */
+/* Adds an SQL array with the names of the slots for which `is_listed` is true. */
 static void add_names(
     const struct logical *logical, bool (*is_listed)(const struct logical_slot *slot),
-    const char *more, struct text *sql)
+    struct text *sql)
 {
     const char *comma = "";
 
     text_add(sql, "ARRAY[");
     for (uint32_t i = 0; i < logical->count; i++) {
-        if (is_listed == NULL || is_listed(&logical->slots[i])) {
+        if (is_listed(&logical->slots[i])) {
             text_add(sql, comma);
             sql_add_literal(sql, logical->slots[i].name);
             comma = ", ";
         }
-    }
-    if (more != NULL) {
-        text_add(sql, comma);
-        sql_add_literal(sql, more);
     }
     text_add(sql, "]::pg_catalog.text[]");
 }
@@ -252,7 +248,11 @@ static void explain_primary(const struct logical_slot *slot, struct findings *fo
 
 static bool is_lacking(const struct local *local, const struct logical_slot *slot)
 {
-    return !local->slots.needs_no_copies && (!slot->is_found || slot->there.has_failover) &&
+    if (slot->is_ordinary) {
+        return !local->slots.needs_no_copies && slot_care_expects_copy(slot->there.care) &&
+               !logical_is_ready(slot);
+    }
+    return !local->slots.needs_no_copies && (!slot->is_found || slot->there.is_tracked) &&
            (logical_is_alive(&slot->there) || logical_is_awaited(local, slot)) &&
            !logical_is_ready(slot);
 }
@@ -300,6 +300,28 @@ static void explain_making(struct local *local)
     }
 }
 
+/* An ordinary slot that is new causes no restart, but a restart loads its copy too. */
+static bool needs_restart(const struct logical_slot *slot)
+{
+    return slot->copy.size != 0 && (!slot->is_ordinary || slot_care_is_copied(slot->there.care));
+}
+
+/* True if each slot that this primary has, or that this standby lacks, is ordinary and idle. */
+static bool are_idle(const struct local *local)
+{
+    for (uint32_t i = 0; i < local->logical->count; i++) {
+        const struct logical_slot *slot = &local->logical->slots[i];
+        const bool in_recovery = local->facts.in_recovery;
+
+        if ((!in_recovery || is_lacking(local, slot)) &&
+            (!slot->is_ordinary ||
+             slot_care_is_needed(in_recovery ? slot->there.care : slot->care))) {
+            return false;
+        }
+    }
+    return local->logical->count > 0;
+}
+
 static void tell(struct local *local)
 {
     struct logical *logical = local->logical;
@@ -313,13 +335,14 @@ static void tell(struct local *local)
     facts->slots_wait = false;
     facts->slots_unready = has_copies && !local->slots.needs_no_copies &&
                            (explain_trouble(local, &found) || logical_lacks_news(local));
+    facts->slots_idle = !facts->slots_unready && are_idle(local);
     facts->slots_ready = has_copies && logical->count > 0;
     for (uint32_t i = 0; i < logical->count; i++) {
         struct logical_slot *slot = &logical->slots[i];
 
         if (has_copies) {
             explain_standby(local, slot, &found);
-            facts->slots_wait = facts->slots_wait || slot->copy.size != 0;
+            facts->slots_wait = facts->slots_wait || needs_restart(slot);
             facts->slots_unready = facts->slots_unready || is_lacking(local, slot);
         } else if (facts->in_recovery) {
             facts->slots_wait = logical_site_explain(local, slot, &found) || facts->slots_wait;
@@ -383,9 +406,12 @@ enum column {
     COLUMN_DATABASE,
     COLUMN_TEMPORARY,
     COLUMN_FAILOVER,
+    COLUMN_ACTIVE,
+    COLUMN_CARE,
     COLUMN_STATE, /* Of the server that is followed. */
     COLUMN_SNAPSHOT,
     COLUMN_AHEAD = COLUMN_STATE, /* Of this server. */
+    COLUMN_NO_FEEDBACK,
 };
 
 static bool read_flag(const struct sql_result *result, uint32_t row, enum column column)
@@ -393,14 +419,31 @@ static bool read_flag(const struct sql_result *result, uint32_t row, enum column
     return text_equal(sql_cell(result, row, column), "t");
 }
 
-/* Returns the slot of the list that this row tells of, or NULL. One with `failover` is added. */
+/* A slot here that has a word stays in the list even if it is ignored by now. Then the primary
+ * removes that word, and a standby its copy. */
+static enum slot_care read_care(
+    const struct local *local, const char *word, const struct logical_side *side, bool is_here)
+{
+    const enum slot_care care = slot_care_read(word);
+    const bool is_wanted =
+        side->may_keep && (local->slots.copies_ordinary || care != SLOT_CARE_UNJUDGED);
+
+    return is_wanted || (is_here && care != SLOT_CARE_UNJUDGED && logical_keeps_found(local))
+               ? care
+               : SLOT_CARE_NONE;
+}
+
+/* Returns the slot of the list that this row tells of, or NULL. One that is to be tracked is added.
+ */
 static struct logical_slot *read_side(
-    struct local *local, const struct sql_result *result, uint32_t row, struct logical_side *side)
+    struct local *local, const struct sql_result *result, uint32_t row, bool is_here,
+    struct logical_side *side)
 {
     const char *name = sql_cell(result, row, COLUMN_NAME);
     const char *plugin = sql_cell(result, row, COLUMN_PLUGIN);
     const char *xmin = sql_cell(result, row, COLUMN_CATALOG_XMIN);
     const char *database = sql_cell(result, row, COLUMN_DATABASE);
+    const bool has_failover = read_flag(result, row, COLUMN_FAILOVER);
     struct logical_slot *slot = logical_find(local->logical, name);
 
     side->kind = plugin != NULL ? LOGICAL_KIND_LOGICAL : LOGICAL_KIND_PHYSICAL;
@@ -412,11 +455,15 @@ static struct logical_slot *read_side(
     side->is_unready = read_flag(result, row, COLUMN_UNREADY);
     side->is_synced = read_flag(result, row, COLUMN_SYNCED);
     side->is_temporary = read_flag(result, row, COLUMN_TEMPORARY);
-    side->has_failover = plugin != NULL ? read_flag(result, row, COLUMN_FAILOVER) &&
-                                              logical_may_keep(local, name, plugin, database)
-                                        : side->is_unready && logical_keeps_found(local);
+    side->is_active = read_flag(result, row, COLUMN_ACTIVE);
+    side->may_keep = plugin != NULL ? logical_may_keep(local, name, plugin, database)
+                                    : logical_keeps_found(local);
+    side->care = has_failover ? SLOT_CARE_NONE
+                              : read_care(local, sql_cell(result, row, COLUMN_CARE), side, is_here);
+    side->is_tracked = side->care != SLOT_CARE_NONE ||
+                       (side->may_keep && (plugin != NULL ? has_failover : side->is_unready));
     text_copy_cut(side->database, sizeof side->database, database != NULL ? database : "");
-    return slot == NULL && side->has_failover ? logical_add_found(local->logical, name) : slot;
+    return slot == NULL && side->is_tracked ? logical_add_found(local->logical, name) : slot;
 }
 
 static bool wants_copy(const struct logical_slot *slot)
@@ -424,9 +471,8 @@ static bool wants_copy(const struct logical_slot *slot)
     return logical_keeps_wal(&slot->here);
 }
 
-/* A row for each slot of the list that exists, and for each that may belong in it. `own` is the
- * slot of this node there. */
-static void add_question(const struct local *local, const char *own, struct text *sql)
+/* A row for each slot of this server, or of the one that is followed. */
+static void add_question(const struct local *local, bool is_here, struct text *sql)
 {
     const bool syncs = pg_has_synced_slots(local->data_version);
 
@@ -435,18 +481,18 @@ static void add_question(const struct local *local, const char *own, struct text
         "SELECT slot_name, plugin, " LOGICAL_IDENTITY ", catalog_xmin,"
         " restart_lsn, confirmed_flush_lsn,"
         " coalesce(wal_status OPERATOR(pg_catalog.=) 'lost', false),"
-        " " LOGICAL_IS_UNREADY ", %s, " LOGICAL_DATABASE ", temporary, %s",
+        " " LOGICAL_IS_UNREADY ", %s, " LOGICAL_DATABASE ", temporary, %s, active, " LOGICAL_CARE,
         syncs ? "synced" : "false", syncs ? LOGICAL_HAS_FAILOVER : "false");
-    if (own != NULL) {
+    if (!is_here) {
         text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
-        add_names(local->logical, wants_copy, NULL, sql);
+        add_names(local->logical, wants_copy, sql);
         text_addf(
             sql,
             ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(" LOGICAL_SLOT_DIR
             "state'), 0, %d, true),"
             " 'hex') END, CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (",
             SLOT_STATE_SIZE);
-        add_names(local->logical, wants_copy, NULL, sql);
+        add_names(local->logical, wants_copy, sql);
         text_addf(
             sql,
             ") THEN pg_catalog.encode(pg_catalog.pg_read_binary_file(" SLOT_SNAPSHOT_PATH_SQL
@@ -456,39 +502,38 @@ static void add_question(const struct local *local, const char *own, struct text
         /* The slots are read before the position, which only grows. */
         text_add(
             sql, ", CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN confirmed_flush_lsn"
-                 " OPERATOR(pg_catalog.>) pg_catalog.pg_current_wal_insert_lsn() END");
+                 " OPERATOR(pg_catalog.>) pg_catalog.pg_current_wal_insert_lsn() END,"
+                 " (SELECT setting OPERATOR(pg_catalog.=) 'off' AND sourcefile IS NOT NULL"
+                 " FROM pg_catalog.pg_settings"
+                 " WHERE name OPERATOR(pg_catalog.=) 'hot_standby_feedback')");
     }
-    text_add(
-        sql, " FROM pg_catalog.pg_get_replication_slots()"
-             " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
-    add_names(local->logical, NULL, own, sql);
-    text_add(sql, syncs ? ") OR failover OR " LOGICAL_IS_UNREADY : ")");
+    text_add(sql, " FROM pg_catalog.pg_get_replication_slots()");
 }
 
-static char *make_question(const struct local *local, const char *own)
+static char *make_question(const struct local *local, bool is_here)
 {
-    /* The question has the names of all slots three times, each in quotes and with a comma. */
-    const size_t size = 4096 + (size_t)local->logical->count * 3 * (PG_NAME_SIZE + 4);
+    /* The question has the names of all slots twice, each in quotes and with a comma. */
+    const size_t size = 4096 + (size_t)local->logical->count * 2 * (PG_NAME_SIZE + 4);
     char *data = malloc(size);
     struct text sql;
 
     ASSERT(data != NULL);
     text_init(&sql, data, size);
-    add_question(local, own, &sql);
+    add_question(local, is_here, &sql);
     ASSERT(!text_overflowed(&sql));
     return data;
 }
 
 char *logical_question_here(const struct local *local)
 {
-    return make_question(local, NULL);
+    return make_question(local, true);
 }
 
 static enum status ask(
-    struct local *local, struct sql *connection, const char *own, sql_callback *callback,
+    struct local *local, struct sql *connection, bool is_here, sql_callback *callback,
     struct err *err)
 {
-    char *question = make_question(local, own);
+    char *question = make_question(local, is_here);
     const enum status status =
         sql_query(connection, question, LOCAL_QUERY_MS, callback, local, err);
 
@@ -593,7 +638,7 @@ static void on_there(void *owner, const struct sql_result *result)
         const char *name = sql_cell(result, i, COLUMN_NAME);
         const char *state = sql_cell(result, i, COLUMN_STATE);
         struct logical_side side;
-        struct logical_slot *slot = read_side(local, result, i, &side);
+        struct logical_slot *slot = read_side(local, result, i, false, &side);
 
         if (text_equal(name, own)) {
             kept_xmin = side.catalog_xmin;
@@ -620,7 +665,6 @@ static void on_there(void *owner, const struct sql_result *result)
 void logical_ask_there(struct local *local)
 {
     struct logical *logical = local->logical;
-    char own[PG_NAME_SIZE];
     struct err err;
 
     if (logical->epoch != local->upstream.epoch || logical->node != local->upstream.node) {
@@ -628,11 +672,10 @@ void logical_ask_there(struct local *local)
         logical->node = local->upstream.node;
         forget_barriers(logical);
     }
-    own_name(local, own);
     if (connect_there(
             local, &local->upstream, action_rewind_user(local), &logical_events, &logical->sql,
             &err) != STATUS_OK ||
-        ask(local, logical->sql, own, on_there, &err) != STATUS_OK) {
+        ask(local, logical->sql, false, on_there, &err) != STATUS_OK) {
         log_warning("%s", err.text);
         logical_end_round(local);
     }
@@ -656,13 +699,15 @@ void logical_take_here(struct local *local, const struct sql_result *result)
     }
     for (uint32_t i = 0; i < result->row_count; i++) {
         struct logical_side side;
-        struct logical_slot *slot = read_side(local, result, i, &side);
+        struct logical_slot *slot = read_side(local, result, i, true, &side);
 
         if (slot != NULL) {
             slot->here = side;
             note_passed(slot, sql_cell(result, i, COLUMN_AHEAD));
         }
     }
+    logical->files_refuse_feedback =
+        result->row_count > 0 && read_flag(result, 0, COLUMN_NO_FEEDBACK);
     logical->has_looked = true;
     logical_sum_up_found(local);
 }
@@ -707,9 +752,13 @@ static void on_here(void *owner, const struct sql_result *result)
     }
     logical->at = 0;
     logical->has_placed = false;
-    if (local->facts.in_recovery && has_slots(local)) {
+    if (local->facts.in_recovery && (has_slots(local) || logical->is_hurried)) {
+        logical->is_hurried = false;
         logical_ask_work(local);
         return;
+    }
+    if (!local->facts.in_recovery) {
+        logical_judge_ordinary(local);
     }
     for (uint32_t i = 0; i < logical->count; i++) {
         const struct logical_slot *slot = &logical->slots[i];
@@ -728,7 +777,7 @@ static bool is_due(const struct local *local)
     const uint64_t every_ms = local->facts.slots_unready || is_new ? HURRY_MS : EVERY_MS;
     uint32_t count;
 
-    return local->logical->ended_ms == 0 ||
+    return local->logical->ended_ms == 0 || local->logical->is_asked ||
            hash_settings(local, &count) != local->logical->names_crc ||
            time_since(clock_boot_ms(), local->logical->ended_ms) >= every_ms;
 }
@@ -747,15 +796,22 @@ void logical_tend(struct local *local)
         local->facts.unmade_slots = (struct pg_unmade_slots){.names_crc = 0};
     }
     if (local->logical->running || local->busy || !watch_is_up(local) ||
-        !(has_role(local) || logical_must_look(local)) || !is_due(local)) {
+        !(has_role(local) || logical_must_look(local))) {
+        return;
+    }
+    if (!is_due(local)) {
+        logical_probe(local);
         return;
     }
     logical_take_settings(local);
-    if (!has_slots(local) && !logical_must_look(local)) {
+    if (!has_slots(local) && !logical_must_look(local) && !local->logical->is_asked) {
+        local->logical->trouble_ms = 0;
         logical_sum_up_found(local);
         logical_end_round(local);
-    } else if (ask(local, local->watch, NULL, on_here, &err) == STATUS_OK) {
+        logical_probe(local);
+    } else if (ask(local, local->watch, true, on_here, &err) == STATUS_OK) {
         local->logical->running = true;
+        local->logical->is_asked = false;
     }
 }
 
@@ -763,6 +819,7 @@ void logical_look_again(struct local *local)
 {
     local->logical->ended_ms = 0;
     local->facts.slots_unready = local->facts.in_recovery && needs_copies(local);
+    local->facts.slots_idle = false;
     local_flush(local);
 }
 
@@ -772,7 +829,8 @@ void logical_hurry(struct local *local)
     if (local->logical->postgres_copies && watch_is_up(local)) {
         (void)proc_signal(children_find(local, "slotsync", NULL), SIGUSR1); /* It may not run. */
     }
-    local->logical->ended_ms = 0;
+    local->logical->is_asked = true;
+    local->logical->is_hurried = !logical_is_in_standby_cluster(local);
     watch_soon(local);
 }
 
@@ -785,7 +843,8 @@ void logical_forget(struct local *local)
     local->logical->ended_ms = 0;
     local->logical->trouble_ms = 0;
     forget_barriers(local->logical);
-    local->facts.slots_wait = local->facts.slots_ready = false;
+    local->logical->probe.is_running = false;
+    local->facts.slots_wait = local->facts.slots_ready = local->facts.slots_idle = false;
     local->facts.slots_unready = needs_copies(local); /* As long as nobody has looked. */
     local->logical->wait = (struct logical_wait){.since_ms = 0};
     (void)problem_forget(local, TOPIC_SLOTS);

@@ -5,6 +5,7 @@
 #define PGBATON_PGCTL_LOCAL_LOGICAL_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
+#include "pgctl/slot_care.h"
 
 /* A copy of a logical slot, see logical_uv.c. */
 struct slot_copy {
@@ -58,8 +59,11 @@ struct logical_slot {
         bool is_unready;   /* Nobody may use it yet. */
         bool is_synced;    /* PostgreSQL itself keeps it ... */
         bool is_temporary; /* ... and has not finished it. */
-        bool has_failover; /* It has that option, or it is a physical slot that stands for such a
-                              one. */
+        bool is_active;
+        bool may_keep; /* See logical_may_keep(). */
+        /* It has `failover`, or is ordinary, or is a physical slot that stands for such a one. */
+        bool is_tracked;
+        enum slot_care care;
     } here, there;
     struct slot_state copy; /* Of the primary, for the next start; size 0: none. */
     uint64_t copy_epoch;
@@ -76,6 +80,12 @@ struct logical_slot {
     bool is_let_go;      /* Standby: slots_uv.c is to drop what has this name here. */
     uint64_t seen_epoch; /* In this epoch the upstream last had it. */
     uint64_t orphan_ms;  /* Since when the upstream lacks it; 0: it has it. */
+    /* For logical_ordinary_uv.c. */
+    bool is_ordinary; /* It is found, and lacks `failover`. */
+    bool care_has_failed;
+    enum slot_care care;     /* Primary: the last decision. */
+    struct slot_watch watch; /* Primary. */
+    uint64_t lost_ms;        /* Standby: since when the original is lost; 0: it is not. */
 };
 
 /* For subscribers_uv.c. */
@@ -83,6 +93,14 @@ struct logical_wait {
     uint64_t since_ms; /* The primary had `lsn` then; 0: nobody subscribes. */
     uint64_t lsn;
     struct findings found; /* For whom they wait, if that lasts. */
+};
+
+/* For logical_ordinary_uv.c. */
+struct logical_probe {
+    bool is_running;
+    uint64_t asked_ms;
+    uint64_t lsn; /* The end of WAL at that time. */
+    uint32_t sum; /* Of the answer. */
 };
 
 struct logical {
@@ -104,9 +122,13 @@ struct logical {
     bool has_placed;             /* This round has begun a copy, so a restart waits for the next. */
     uint32_t working_pid;        /* A session that the restart for copies waits for; 0: none. */
     void (*settled)(struct local *local); /* The action's; called when the slots are settled. */
-    bool has_looked;      /* All slots with `failover` that this server has are in the list ... */
+    bool has_looked;      /* All slots to be found that this server has are in the list ... */
     bool has_ignored;     /* ... but those that logical_may_keep() refuses, and there are some. */
     bool postgres_copies; /* sync_replication_slots is on. */
+    bool is_asked;        /* A round is due, even if no slot is known. */
+    bool is_hurried; /* It also asks the upstream, which may have a slot that it has not told. */
+    bool files_refuse_feedback; /* A configuration file sets hot_standby_feedback to off. */
+    struct logical_probe probe;
     struct logical_wait wait;
     struct stopped_slots *stopped; /* Private to slots_stopped_uv.c, on the heap. */
     struct comparison *comparison; /* Private to logical_compare_uv.c, on the heap. */
@@ -191,13 +213,14 @@ bool logical_is_over(struct local *local);
 
 /* --- logical_found_uv.c --- */
 
-/* SQL that is true for a row of pg_get_replication_slots() with `failover`, if the slot is finished
- * and not only for the copy of one table. */
-#define LOGICAL_HAS_FAILOVER                                              \
-    "(failover AND NOT temporary AND confirmed_flush_lsn IS NOT NULL AND" \
+/* SQL that is true for a row of pg_get_replication_slots() if the slot is logical, finished, and
+ * not only for the copy of one table. */
+#define LOGICAL_IS_FINISHED                                  \
+    "(NOT temporary AND confirmed_flush_lsn IS NOT NULL AND" \
     " slot_name::pg_catalog.text OPERATOR(pg_catalog.!~) '^pg_[0-9]+_sync_')"
+#define LOGICAL_HAS_FAILOVER "(failover AND " LOGICAL_IS_FINISHED ")"
 
-/* True if this cluster keeps slots with `failover`, and if it keeps this one. */
+/* True if this cluster keeps slots that the settings do not name, and if it keeps this one. */
 bool logical_keeps_found(const struct local *local);
 bool logical_may_keep(
     const struct local *local, const char *name, const char *plugin, const char *database);
@@ -210,6 +233,8 @@ bool logical_lacks_news(const struct local *local);
  * and sets facts.failover_slots. */
 struct logical_slot *logical_add_found(struct logical *logical, const char *name);
 void logical_sum_up_found(struct local *local);
+/* Sets facts.slots_need_feedback. */
+void logical_judge_feedback(struct local *local);
 
 /* On a standby: true if PostgreSQL makes and moves this copy. */
 bool logical_is_postgres_job(const struct local *local, const struct logical_slot *slot);
@@ -218,6 +243,28 @@ bool logical_is_let_go(struct local *local, struct logical_slot *slot);
 /* On a standby: writes `fault` if this copy keeps WAL and does not move. */
 void logical_explain_found(
     const struct local *local, const struct logical_slot *slot, struct findings *found);
+
+/* --- logical_ordinary_uv.c --- */
+
+/* SQL for the argument of slot_care_read(). Only on a primary is a slot without a word ordinary. */
+#define LOGICAL_CARE                                                                             \
+    "coalesce(pg_catalog.encode(pg_catalog.pg_read_binary_file(" LOGICAL_SLOT_DIR SLOT_CARE_FILE \
+    "'), 0, 32, true), 'escape'), CASE WHEN " LOGICAL_IS_FINISHED                                \
+    " AND NOT pg_catalog.pg_is_in_recovery() THEN '' END)"
+
+/* The value that the settings give a parameter on a replica; NULL: none. */
+const struct node *logical_find_parameter(const struct local *local, const char *name);
+/* True if the user has set hot_standby_feedback to off for this node. */
+bool logical_refuses_feedback(const struct local *local);
+
+/* On a primary: asks for a round if a slot has appeared. It is called between two rounds. */
+void logical_probe(struct local *local);
+/* On a primary, after its look: decides `care` of each slot, and writes it. */
+void logical_judge_ordinary(struct local *local);
+/* On a standby: writes the word of the upstream beside the slot here. */
+void logical_mirror_care(struct local *local, const struct logical_slot *slot);
+/* On a standby: true if the slot here is no copy, and only has the name of an ordinary slot. */
+bool logical_is_foreign(const struct logical_slot *slot);
 
 /* --- logical_site_uv.c --- */
 

@@ -20,6 +20,7 @@
 struct stopped_slot {
     char name[PG_NAME_SIZE];
     struct slot_summary summary;
+    enum slot_care care;
 };
 
 /* It is the `memory` of the job, and grows with each slot. */
@@ -28,7 +29,8 @@ struct stopped_slots {
     struct stopped_slot items[];
 };
 
-static void add_slot(void *context, const char *name, const struct slot_summary *summary)
+static void add_slot(
+    void *context, const char *name, const struct slot_summary *summary, enum slot_care care)
 {
     struct stopped_slots **slots = context;
     const uint32_t at = (*slots)->count;
@@ -37,6 +39,7 @@ static void add_slot(void *context, const char *name, const struct slot_summary 
     ASSERT(grown != NULL);
     text_copy_cut(grown->items[at].name, sizeof grown->items[at].name, name);
     grown->items[at].summary = *summary;
+    grown->items[at].care = care;
     grown->count++;
     *slots = grown;
 }
@@ -85,8 +88,11 @@ uint64_t slots_stopped_users_lsn(const struct local *local, const struct job *jo
 
 static bool is_uncopied(struct local *local, const struct stopped_slot *slot)
 {
+    const struct logical_slot *known = logical_find(local->logical, slot->name);
+
     if (slot->summary.restart_lsn == 0 || slot_is_builtin(slot->name) ||
-        slot_is_of_one_table(slot->name) || logical_find(local->logical, slot->name) != NULL ||
+        slot_is_of_one_table(slot->name) || (known != NULL && !known->is_ordinary) ||
+        slot_care_is_copied(slot->care) ||
         (slot->summary.has_failover && logical_must_look(local) &&
          logical_may_keep(local, slot->name, "", NULL))) {
         return false;
@@ -147,8 +153,8 @@ void slots_stopped_warn(const struct local *local)
 {
     if (local->logical->stopped != NULL && local->facts.uncopied_slot[0] != '\0') {
         log_warning(
-            "a rewind or clone removes the replication slot \"%s\"; it is not in `slots`, so the "
-            "daemon has not copied it to the new primary",
+            "a rewind or clone removes the replication slot \"%s\", of which the new primary has "
+            "no copy",
             local->facts.uncopied_slot);
     }
 }

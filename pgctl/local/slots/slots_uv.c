@@ -47,6 +47,7 @@ struct slot_round {
     struct slot_scene
         scene;             /* Of the last look. Its slots are on the heap, and it has no wishes. */
     struct slot_plan plan; /* Its steps are on the heap. */
+    uint32_t wished;       /* This many slots of the members and of the settings are to exist. */
     uint32_t at;           /* The step that runs. */
     bool make_has_failed;  /* In this round ... */
     bool make_had_failed;  /* ... and in the one before, so the log has said why. */
@@ -455,6 +456,19 @@ static uint64_t read_lsn(const struct sql_result *result, uint32_t row, enum col
     return cell != NULL && pg_lsn_parse(cell, &lsn) ? lsn : 0;
 }
 
+static bool is_new_ordinary(
+    const struct local *local, const struct sql_result *result, uint32_t row)
+{
+    const char *name = sql_cell(result, row, COLUMN_NAME);
+
+    return local->slots.copies_ordinary && !local->facts.in_recovery &&
+           read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0 &&
+           !read_flag(result, row, COLUMN_POSTGRES_KEEPS) && !slot_is_of_one_table(name) &&
+           logical_may_keep(
+               local, name, sql_cell(result, row, COLUMN_PLUGIN),
+               sql_cell(result, row, COLUMN_DATABASE));
+}
+
 /* True if logical_uv.c looks after this slot, or may do so when it has looked. */
 static bool is_left_to_logical(struct local *local, const struct sql_result *result, uint32_t row)
 {
@@ -463,6 +477,9 @@ static bool is_left_to_logical(struct local *local, const struct sql_result *res
 
     if (known != NULL && known->is_found) {
         return !known->is_let_go;
+    }
+    if (known == NULL && is_new_ordinary(local, result, row)) {
+        local->logical->is_asked = true;
     }
     if (known == NULL && read_flag(result, row, COLUMN_FAILOVER)) {
         if (!logical_may_keep(
@@ -483,6 +500,9 @@ static void read_slot(
 {
     const char *name = sql_cell(result, row, COLUMN_NAME);
     const char *plugin = sql_cell(result, row, COLUMN_PLUGIN);
+    const struct logical_slot *known = logical_find(local->logical, name);
+    /* The daemon has created it for an ordinary slot, so ignore_slots does not protect it. */
+    const bool is_copy = known != NULL && known->is_let_go && known->here.care != SLOT_CARE_NONE;
 
     *slot = (struct slot_found){
         .is_logical = plugin != NULL,
@@ -491,12 +511,23 @@ static void read_slot(
         .has_xmin = read_flag(result, row, COLUMN_HAS_XMIN),
         .is_spared = is_left_to_logical(local, result, row) ||
                      read_flag(result, row, COLUMN_POSTGRES_KEEPS) ||
-                     slots_is_ignored(local, name, plugin, sql_cell(result, row, COLUMN_DATABASE)),
+                     (!is_copy && slots_is_ignored(
+                                      local, name, plugin, sql_cell(result, row, COLUMN_DATABASE))),
         .was_ours =
-            slots_is_logical_setting(local, name) || logical_find(local->logical, name) != NULL,
+            slots_is_logical_setting(local, name) ||
+            (known != NULL && (!known->is_ordinary || known->here.is_tracked || plugin == NULL)),
         .restart_lsn = read_lsn(result, row, COLUMN_RESTART_LSN),
     };
     text_copy_cut(slot->name, sizeof slot->name, name);
+}
+
+static bool is_uncopied(struct local *local, const struct slot_found *slot)
+{
+    const struct logical_slot *known = logical_find(local->logical, slot->name);
+
+    return known != NULL && known->is_ordinary
+               ? known->care != SLOT_CARE_NONE && !slot_care_is_copied(known->care)
+               : !slot->is_spared;
 }
 
 /* This also sets facts.lone_slot. No failover loses a slot that is lost already. */
@@ -519,7 +550,7 @@ static void read_slots(
         read_slot(local, result, row, slot);
         scene->found_count++;
         if ((lone[0] == '\0' || problem_is_accepted(local, FINDING_SLOT_NOT_COPIED, lone)) &&
-            has_heirs && slot->is_logical && !slot->is_spared && !slot->is_lost &&
+            has_heirs && slot->is_logical && is_uncopied(local, slot) && !slot->is_lost &&
             !slot_is_of_one_table(slot->name) && read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0) {
             lone = slot->name;
         }
@@ -549,7 +580,6 @@ static void plan_round(struct local *local, const struct sql_result *result)
         .wishes = wishes.items,
         .most = (uint32_t)strtoul(sql_cell(result, 0, COLUMN_MOST), NULL, 10),
         .end_lsn = read_lsn(result, 0, COLUMN_END_LSN),
-        .start_id = local->facts.start_id,
         .now_ms = clock_boot_ms(),
         .patience_ms = (uint64_t)local->dynamic.member_slots_ttl_ms,
         .use_slots = local->pg.use_slots,
@@ -562,6 +592,10 @@ static void plan_round(struct local *local, const struct sql_result *result)
     wish_members(local, &wishes);
     wish_permanent(local, &wishes);
     scene.wish_count = wishes.count;
+    round->wished = 0;
+    for (uint32_t i = 0; i < wishes.count; i++) {
+        round->wished += wishes.items[i].is_made ? 1 : 0;
+    }
     read_slots(local, result, &scene);
     slot_plan_remember(&scene, round->has_looked ? &round->scene : NULL, &round->plan);
     free(round->plan.steps);
@@ -606,6 +640,16 @@ bool slots_lack_room(const struct local *local)
     const struct slot_round *round = local->slot_keeping->round;
 
     return round != NULL && round->has_looked && round->plan.needed >= round->scene.most;
+}
+
+uint32_t slots_room_for_logical(const struct local *local)
+{
+    const struct slot_round *round = local->slot_keeping->round;
+
+    if (round == NULL || !round->has_looked) {
+        return UINT32_MAX;
+    }
+    return round->scene.most > round->wished ? round->scene.most - round->wished : 0;
 }
 
 void slots_tend(struct local *local)
@@ -669,6 +713,7 @@ void slots_take(struct local *local, const struct pg_slots *slots)
 {
     const bool needed_none = local->slots.needs_no_copies;
     const bool has_other = local->slots.failover_slots != slots->failover_slots;
+    const bool is_awaited = slots->is_change_due && !local->slots.is_change_due;
     bool is_news = !local->slots_known || slots->count != local->slots.count;
 
     ASSERT(slots->count <= PG_SLOTS_MAX);
@@ -683,6 +728,10 @@ void slots_take(struct local *local, const struct pg_slots *slots)
     if (!slots->needs_no_copies && (needed_none || (has_other && logical_lacks_news(local)))) {
         logical_look_again(local);
     }
+    if (has_other || is_awaited) {
+        local->logical->ended_ms = 0;
+    }
+    logical_judge_feedback(local);
     slots_stopped_judge(local);
     if (is_news) {
         local->slots_ms = 0; /* Look at once. */

@@ -23,6 +23,10 @@ bool slots_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uin
 /* True if max_replication_slots left no room for another slot at the last look. */
 bool slots_lack_room(const struct local *local);
 
+/* What max_replication_slots leaves beside the physical slots of the members and of the settings;
+ * UINT32_MAX before the first look. */
+uint32_t slots_room_for_logical(const struct local *local);
+
 /* True if the settings name a physical slot of this name that this cluster keeps. */
 bool slots_is_permanent(const struct local *local, const char *name);
 

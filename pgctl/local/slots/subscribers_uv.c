@@ -79,7 +79,14 @@ bool local_may_have_subscribers_ahead(const struct local *local)
             return true;
         }
     }
-    return (local->facts.has_failover_slots || local->slots.failover_slots != 0) &&
-           (!dynamic->manage_synchronized_standby_slots ||
-            dynamic->synchronous_mode == CONF_SYNC_OFF);
+    for (uint32_t i = 0; i < local->logical->count; i++) {
+        const struct logical_slot *slot = &local->logical->slots[i];
+
+        /* synchronized_standby_slots holds back only the subscribers of slots with `failover`. */
+        if (slot->is_ordinary && slot_care_is_copied(slot->here.care)) {
+            return true;
+        }
+    }
+    return local->facts.slots_need_feedback && (!dynamic->manage_synchronized_standby_slots ||
+                                                dynamic->synchronous_mode == CONF_SYNC_OFF);
 }

@@ -1,6 +1,7 @@
 """Somebody types pg_ctl on a node, or a service does: nothing is lost, and the cluster mends itself."""
 
 import os
+import re
 import signal
 
 import pytest
@@ -71,11 +72,13 @@ def test_slots_that_somebody_made_do_not_fill_the_disk_of_a_former_primary(lab):
     status, answer = lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": new})
     assert status == 200, answer
     lab.wait_until_healthy()
-    query = "SELECT slot_name FROM pg_replication_slots ORDER BY slot_name"
+    lab.patch_config({"member_slots_ttl": 10})  # For this long `cdc` is a way back.
+    query = "SELECT slot_name FROM pg_replication_slots WHERE restart_lsn IS NOT NULL ORDER BY 1"
     expected = sorted([("kept",), *((name,) for name in lab.nodes if name != old)])
     lab.wait_for(lambda: lab.sql(old, query) == expected, f"{expected} on {old}")
-    told = 'slot "cdc" dropped, because it is logical, and would only keep WAL on a replica'
-    lab.wait_for(lambda: told in lab.nodes[old].log.read_text(), told)
+    assert re.search('slot "cdc" (is )?dropped, because', lab.nodes[old].log.read_text())
+    lab.sql(new, "SELECT pg_drop_replication_slot('cdc')")  # It blocks the name.
+    lab.patch_config({"member_slots_ttl": None})
 
 
 def test_a_service_that_starts_it_whenever_it_ends_makes_no_second_primary(lab):

@@ -10,7 +10,8 @@ from subscriber import Subscriber
 
 @pytest.fixture(scope="module")
 def lab():
-    parameters = {"wal_level": "logical", "wal_keep_size": "48MB"}
+    parameters = {"wal_level": "logical", "wal_keep_size": "48MB",
+                  "hot_standby_feedback": "off"}  # So no replica gets a copy of a logical slot.
     with BareLab(dcs={"postgresql": {"parameters": parameters}}) as lab:
         archive = make_dir(lab.dir / "archive")
         for node in lab.nodes.values():

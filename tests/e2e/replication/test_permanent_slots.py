@@ -81,8 +81,9 @@ def test_a_slot_that_never_existed_is_made_by_the_next_primary(lab):
     assert "feed" not in slots(lab, other)
     set_nofailover(lab, other, None)
     lab.patch_config({"slots": None})
-    lab.wait_for(lambda: "feed" not in slots(lab, old), "the end of the copy")
+    lab.wait_for(lambda: slots(lab, old).get("feed") != "logical", "the end of the copy")
     lab.sql(candidate, "SELECT pg_drop_replication_slot('feed')")
+    lab.wait_for(lambda: not any("feed" in slots(lab, name) for name in lab.nodes), "its end")
 
 
 @pytest.mark.long
@@ -105,13 +106,16 @@ def test_a_replica_restarts_for_its_copy_only_after_a_dump(lab):
         cursor.execute("COMMIT")
     lab.wait_for(lambda: has_copy(busy), "a copy after the dump")
     lab.patch_config({"slots": None})
-    lab.wait_for(lambda: not any(slots(lab, name).get("feed") for name in (busy, idle)), "its end")
+    lab.wait_until_applied()
     lab.sql(primary, "SELECT pg_drop_replication_slot('feed')")
+    lab.wait_for(lambda: not any(slots(lab, name).get("feed") for name in (busy, idle)), "its end")
 
 
 def test_readers_that_do_not_confirm_are_not_waited_for(lab):
     """Without a timeout PostgreSQL would wait for ever, so no clock decides this test."""
     old, candidate = lab.primary(), lab.replicas()[0]
+    lab.patch_config({"ignore_slots": [{"name": "deaf"}]})  # So no copy is waited for.
+    lab.wait_until_applied()
     lab.sql(old, "SELECT pg_create_logical_replication_slot('deaf', 'test_decoding')")
     address = dsn(lab.nodes[old].address) + " options='-c wal_sender_timeout=0'"
     with lab.net.inside("client"):
@@ -126,6 +130,8 @@ def test_readers_that_do_not_confirm_are_not_waited_for(lab):
     log = lab.nodes[old].log.read_text()
     assert len(re.findall("a reader that is not a member holds up the stop", log)) == 1
     assert "hangs while it sends" not in log
+    lab.sql(old, "SELECT pg_drop_replication_slot('deaf')")
+    lab.patch_config({"ignore_slots": None})
 
 
 @pytest.mark.long
@@ -207,7 +213,7 @@ def test_list_says_when_there_is_no_room_and_postgres_keeps_its_own_slot(lab):
     assert set(PHYSICAL_NAMES) <= set(slots(lab, primary))
     lab.patch_config({"pause": None})
     lab.wait_for(lambda: "later" in slots(lab, primary), "a slot in the place of a dropped one")
-    assert (own in slots(lab, primary)) == (own != "stand_in")
+    assert own in slots(lab, primary)
     assert PHYSICAL_NAMES[0] not in slots(lab, primary)
 
 

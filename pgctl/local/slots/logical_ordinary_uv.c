@@ -1,0 +1,232 @@
+/*
+ * Ordinary logical slots: the settings do not name them, and they lack `failover`.
+ *
+ * They join the list of logical_uv.c like slots with `failover`, on every version of PostgreSQL.
+ * pgctl/slot_care.h decides which of them are copied, and when. This file gives it what the
+ * primary sees, and writes its word beside the slot.
+ *
+ * A standby holds the name of each such slot with a physical slot, even if it gets no copy. So a
+ * promotion knows which names to block, also after a restart of the daemon. The word also tells a
+ * copy from a slot that a user has created on the standby, which the daemon must never advance.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "base/clock_sys.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "conf/tree.h"
+#include "pgctl/datadir/files_slots_sys.h"
+#include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/service/conf_uv.h"
+#include "pgctl/local/service/connect_uv.h"
+#include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/slots/slots_uv.h"
+
+#define PROBE_EVERY_MS 900 /* With each status query of a calm server. */
+
+/* --- What the user has written. --- */
+
+const struct node *logical_find_parameter(const struct local *local, const char *name)
+{
+    const struct node *const places[] = {
+        local->pg.parameters_replica, local->pg.parameters, local->conf_files->dynamic_parameters};
+
+    for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
+        const struct node *value = places[i] == NULL ? NULL : tree_child_nocase(places[i], name);
+
+        if (value != NULL && node_text(value) != NULL) {
+            return value;
+        }
+    }
+    return NULL;
+}
+
+bool logical_refuses_feedback(const struct local *local)
+{
+    const struct node *value = logical_find_parameter(local, "hot_standby_feedback");
+    bool is_on = true;
+
+    return local->logical->files_refuse_feedback ||
+           (value != NULL &&
+            node_bool(&(struct node){.kind = NODE_STRING, .text = node_text(value)}, &is_on) &&
+            !is_on);
+}
+
+/* --- The word beside a slot. --- */
+
+struct care_args {
+    char name[PG_NAME_SIZE];
+    enum slot_care care;
+};
+
+static enum status work_care(struct job *job, struct err *err)
+{
+    const struct care_args *args = job_args(job, sizeof *args);
+
+    return files_note_slot_care(&job->files, args->name, args->care, err);
+}
+
+static void after_care(struct local *local, struct job *job)
+{
+    const struct care_args *args = job_args(job, sizeof *args);
+    struct logical_slot *slot = logical_find(local->logical, args->name);
+
+    if (job->status == STATUS_OK) {
+        local->logical->is_asked = true; /* The status tells only what the others can read. */
+    } else if (slot != NULL && !slot->care_has_failed) {
+        log_warning("%s", job->err.text);
+    }
+    if (slot != NULL) {
+        slot->care_has_failed = job->status != STATUS_OK;
+    }
+}
+
+static void write_care(struct local *local, const struct logical_slot *slot, enum slot_care care)
+{
+    struct job *job = job_new(local, work_care, after_care);
+    struct care_args *args = job_args(job, sizeof *args);
+
+    text_copy_cut(args->name, sizeof args->name, slot->name);
+    args->care = care;
+    job_submit(job);
+}
+
+void logical_mirror_care(struct local *local, const struct logical_slot *slot)
+{
+    const enum slot_care care =
+        slot->there.care == SLOT_CARE_UNJUDGED ? SLOT_CARE_NEW : slot->there.care;
+    const bool is_ours = slot->here.kind == LOGICAL_KIND_PHYSICAL ||
+                         (slot->here.care != SLOT_CARE_NONE && care != SLOT_CARE_NONE);
+
+    if (slot->is_found && slot->there.is_tracked && is_ours && slot->here.care != care) {
+        write_care(local, slot, care);
+    }
+}
+
+bool logical_is_foreign(const struct logical_slot *slot)
+{
+    return slot->is_ordinary && slot->here.kind == LOGICAL_KIND_LOGICAL && !slot->here.is_tracked;
+}
+
+/* --- The primary decides. --- */
+
+static enum slot_care judge(struct local *local, struct logical_slot *slot)
+{
+    const struct logical_side *here = &slot->here;
+
+    if (!slot->is_ordinary || here->kind == LOGICAL_KIND_NONE) {
+        return SLOT_CARE_NONE;
+    }
+    if (here->kind == LOGICAL_KIND_PHYSICAL || here->is_unready) {
+        return SLOT_CARE_LOST;
+    }
+    if (!local->slots.copies_ordinary || !here->may_keep) {
+        return SLOT_CARE_NONE;
+    }
+    return slot_care_judge(
+        &slot->watch, &(struct slot_sight){
+                          .written = here->care,
+                          .is_active = here->is_active,
+                          .is_lost = here->is_lost,
+                          .confirmed_lsn = here->confirmed_lsn,
+                          .now_ms = clock_boot_ms(),
+                          .patience_ms = (uint64_t)local->dynamic.member_slots_ttl_ms,
+                          .is_awaited = local->slots.is_change_due,
+                          .refuses_feedback = logical_refuses_feedback(local),
+                      });
+}
+
+static void log_change(const struct logical_slot *slot, enum slot_care care)
+{
+    const char *why = slot_care_why_left_out(care);
+
+    if (why != NULL && care != SLOT_CARE_LOST) {
+        log_warning("the logical slot \"%s\" is not copied, because %s", slot->name, why);
+    } else if (slot_care_is_copied(care) && !slot_care_is_copied(slot->here.care)) {
+        log_info(
+            "the logical slot \"%s\" is now copied, for which each replica restarts once",
+            slot->name);
+    }
+}
+
+void logical_judge_ordinary(struct local *local)
+{
+    struct logical *logical = local->logical;
+    uint32_t room = slots_room_for_logical(local);
+    enum slot_care *cares;
+
+    if (!local->slots_known) {
+        return;
+    }
+    cares = calloc(logical->count + 1, sizeof *cares);
+    ASSERT(cares != NULL);
+    for (uint32_t i = 0; i < logical->count; i++) {
+        cares[i] = judge(local, &logical->slots[i]);
+        room -= room > 0 && !logical->slots[i].is_ordinary ? 1 : 0;
+    }
+    slot_care_fit(cares, logical->count, room);
+    for (uint32_t i = 0; i < logical->count; i++) {
+        struct logical_slot *slot = &logical->slots[i];
+
+        if (cares[i] != slot->care) {
+            log_change(slot, cares[i]);
+            slot->care = cares[i];
+            local->slots_ms = 0; /* slots_uv.c names the slots that a failover would lose. */
+        }
+        if (slot->is_ordinary && slot->here.kind != LOGICAL_KIND_NONE &&
+            slot->here.care != slot->care) {
+            write_care(local, slot, slot->care);
+        }
+    }
+    free(cares);
+}
+
+/* --- A new slot is noticed within a second. --- */
+
+static void on_probe(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+    struct logical_probe *probe = &local->logical->probe;
+    uint32_t sum = 0;
+
+    probe->is_running = false;
+    if (result->failure != SQL_FAILURE_NONE) {
+        return; /* slots_uv.c finds the slot too, and logs why the server does not answer. */
+    }
+    for (uint32_t row = 0; row < result->row_count; row++) {
+        const char *slot = sql_cell(result, row, 0);
+
+        sum += crc32c(0, slot, strlen(slot));
+    }
+    if (sum != probe->sum) {
+        probe->sum = sum;
+        local->logical->is_asked = true;
+        logical_tend(local);
+    }
+}
+
+/* No replica can block a name of which it has not heard. The creation of a slot writes WAL, so an
+ * idle server is not asked. */
+void logical_probe(struct local *local)
+{
+    struct logical_probe *probe = &local->logical->probe;
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (probe->is_running || !local->facts.writable || !local->slots.copies_ordinary ||
+        local->slots.count == 0 || !logical_keeps_found(local) ||
+        local->facts.position.lsn == probe->lsn ||
+        time_since(now_ms, probe->asked_ms) < PROBE_EVERY_MS) {
+        return;
+    }
+    probe->lsn = local->facts.position.lsn;
+    probe->asked_ms = now_ms;
+    probe->is_running = watch_ask(
+        local,
+        "SELECT pg_catalog.concat(slot_name, ' ', active)"
+        " FROM pg_catalog.pg_get_replication_slots() WHERE " LOGICAL_IS_FINISHED,
+        on_probe);
+}

@@ -1,0 +1,241 @@
+"""Logical slots that the settings do not name, and that lack `failover`.
+
+The connector is pg_recvlogical. Like Debezium, it creates its slot whenever that is missing.
+"""
+
+import contextlib
+import json
+import re
+import subprocess
+
+import pytest
+
+from failover_slots_helpers import hand_over, kind, wait_for_words
+from lab import PATIENCE, POSTGRES_PROGRAMS, dsn
+from switchover import request_for, switch_over
+
+DCS = {"ttl": 10, "postgresql": {"parameters": {"wal_level": "logical"}}}
+FEEDBACK = "hot_standby_feedback"
+
+
+@pytest.fixture
+def lab(whole_lab):
+    """Each test begins without logical slots, and with an empty table."""
+    lab = whole_lab
+    lab.recover()
+    others = "FROM pg_replication_slots WHERE slot_name !~ '^n[0-9]$'"
+
+    def has_none():
+        lab.try_sql(None, f"SELECT pg_drop_replication_slot(slot_name) {others} AND NOT active")
+        return all(lab.try_sql(name, f"SELECT 1 {others}") == [] for name in lab.nodes)
+
+    lab.wait_for(has_none, "the end of all slots and their copies")
+    lab.sql(None, "DROP TABLE IF EXISTS changes; CREATE TABLE changes (id int)")
+    lab.wait_until_synchronous()
+    return lab
+
+
+def start_connector(lab, slot):
+    return lab.net.popen(
+        "client",
+        [str(POSTGRES_PROGRAMS / "pg_recvlogical"), "--create-slot", "--if-not-exists", "--start",
+         "--no-loop", "-S", slot, "-F", "1", "-s", "1", "-f", str(lab.dir / slot),
+         "-d", dsn(lab.nodes[lab.wait_for_primary()].address)],
+        stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+
+
+@contextlib.contextmanager
+def connector(lab, slot):
+    reads = ("SELECT 1 FROM pg_replication_slots JOIN pg_stat_replication ON pid = active_pid"
+             " WHERE slot_name = %s AND state = 'streaming'")
+    with start_connector(lab, slot) as process:
+        try:
+            lab.wait_for(lambda: lab.sql(None, reads, slot), "the connector")
+            yield
+        finally:
+            process.kill()
+
+
+def assert_connector_fails(lab, slot):
+    assert kind(lab, lab.wait_for_primary(), slot) == "physical"
+    with start_connector(lab, slot) as process:
+        assert "replication slot" in process.communicate(timeout=PATIENCE)[1]
+        assert process.returncode != 0
+
+
+def insert(lab, first, last):
+    lab.sql(None, "INSERT INTO changes SELECT generate_series(%s, %s)", first, last)
+
+
+def wait_for_changes(lab, slot, last):
+    def received():
+        return set(map(int, re.findall(r"id\[integer\]:(\d+)\n", (lab.dir / slot).read_text())))
+
+    lab.wait_for(lambda: (lab.dir / slot).exists() and last in received(), "the last change")
+    assert received() == set(range(1, last + 1))
+
+
+def make_slot(lab, slot):
+    lab.sql(None, "SELECT pg_create_logical_replication_slot(%s, 'test_decoding')", slot)
+
+
+def wait_for_copies(lab, slot):
+    """A slot leaves old WAL behind when it passes a checkpoint."""
+    def are_ready():
+        lab.sql(None, "SELECT pg_current_xact_id(); CHECKPOINT")
+        return all(
+            kind(lab, name, slot) == "logical"
+            and not (lab.nodes[name].data / "pg_replslot" / slot / "pgbaton.unready").exists()
+            for name in lab.replicas())
+
+    lab.wait_for(are_ready, "the copies")
+    lab.wait_until_synchronous()
+
+
+def until_accepted(lab, old, candidate):
+    """A busy machine may need longer for the copy than one request waits."""
+    lab.wait_for(
+        lambda: lab.rest(old, "/switchover", "POST", request_for(old, candidate))[0] == 200
+        or lab.primary() == candidate, f"a switchover to {candidate}")
+
+
+def keeps_wal(lab, name, slot):
+    query = "SELECT restart_lsn IS NOT NULL FROM pg_replication_slots WHERE slot_name = %s"
+    rows = lab.try_sql(name, query, slot)
+    return rows[0][0] if rows else None
+
+
+def postmasters(lab):
+    return {name: node.postmaster() for name, node in lab.nodes.items()}
+
+
+def test_a_switchover_waits_for_the_copy_of_a_new_slot_and_its_connector_misses_nothing(lab):
+    old, new = lab.wait_for_primary(), lab.replicas()[0]
+    with connector(lab, "cdc"):
+        insert(lab, 1, 1)
+        wait_for_changes(lab, "cdc", 1)
+        switch_over(lab, new, until_accepted)
+    assert kind(lab, new, "cdc") == "logical"
+    insert(lab, 2, 101)
+    with connector(lab, "cdc"):
+        wait_for_changes(lab, "cdc", 101)
+        lab.wait_until_healthy()
+        wait_for_copies(lab, "cdc")
+    assert 'slot "cdc" dropped' not in lab.nodes[old].log.read_text()
+    assert "is blocked" not in lab.ctl("why").stdout
+
+    insert(lab, 102, 201)
+    lab.kill_node(new)
+    lab.wait_for_another_primary(new)
+    insert(lab, 202, 202)
+    with connector(lab, "cdc"):
+        wait_for_changes(lab, "cdc", 202)
+        lab.recover()
+        wait_for_copies(lab, "cdc")
+
+
+def test_an_idle_slot_refuses_nothing_and_its_loss_is_reported_until_it_is_accepted(lab):
+    def told():
+        return [json.loads(line) for node in lab.nodes.values() for path in node.home.glob("told")
+                for line in path.read_text().splitlines(keepends=True) if line.endswith("\n")]
+
+    lost, finding = 'the logical slot "idle" was lost', 'no logical slot "idle" came through'
+    for node in lab.nodes.values():
+        node.change_settings({"on_event": f"cat >>{node.home}/told"})
+    lab.ctl("reload", "demo", "--force")
+    make_slot(lab, "idle")
+    hand_over(lab, lab.replicas()[0])
+    assert_connector_fails(lab, "idle")
+    lab.wait_for(lambda: lost in " ".join(lab.ctl("why").stdout.split()), "the loss in `why`")
+    notice = lab.wait_for(lambda: [one for one in told() if lost in one["subject"]], "a notice")[0]
+    assert "nothing" not in notice["subject"] + notice["change"]["loss"]["text"]
+    wait_for_words(lab, finding)
+    lab.patch_config({"accept_findings": ["slot_lost_in_failover:idle"]})
+    lab.wait_for(lambda: finding not in " ".join(lab.ctl("list").stdout.split()), "its end")
+    assert_connector_fails(lab, "idle")
+    lab.patch_config({"accept_findings": None})
+
+
+def test_a_new_physical_slot_waits_for_its_consumer(lab):
+    primary = lab.wait_for_primary()
+    lab.sql(primary, "SELECT pg_create_physical_replication_slot('barman', true)")
+    # This slot is dropped in a later round than the one that first saw `barman`.
+    lab.patch_config({"slots": {"brief": {"type": "physical"}}})
+    lab.wait_for(lambda: kind(lab, primary, "brief"), "a round")
+    lab.patch_config({"slots": None})
+    lab.wait_for(lambda: kind(lab, primary, "brief") == [], "another round")
+    assert kind(lab, primary, "barman") == "physical"
+    lab.patch_config({"member_slots_ttl": 1})
+    lab.wait_for(lambda: kind(lab, primary, "barman") == [], "its end")
+    lab.patch_config({"member_slots_ttl": None})
+
+
+@pytest.mark.long
+def test_without_its_copy_a_slot_with_a_reader_refuses_planned_changes_but_no_failover(lab):
+    """A superuser's transaction postpones the restart of a replica."""
+    old, new = lab.wait_for_primary(), lab.replicas()[0]
+    with contextlib.ExitStack() as stack:
+        for name in lab.replicas():
+            dump = stack.enter_context(contextlib.closing(lab.connect(name)))
+            dump.cursor().execute("BEGIN; SELECT pg_sleep(2)")
+        stack.enter_context(connector(lab, "held"))
+        lab.wait_for(
+            lambda: "logical slot" in lab.ctl("ok-to-stop", old, check=False).stdout, "not now")
+        assert lab.ctl("ok-to-stop", old, check=False).returncode == 1
+        refused = lab.ctl("switchover", "--candidate", new, "--force", check=False)
+        assert refused.returncode != 0 and "ignore_slots" in refused.stdout + refused.stderr
+        lab.kill_node(old)
+        lab.wait_for_another_primary(old)
+    assert_connector_fails(lab, "held")
+    lab.recover()
+    lab.kill_daemon(lab.wait_for_primary())
+    lab.recover()
+    hand_over(lab, next(name for name in lab.replicas() if name != old))
+    wait_for_words(lab, 'no logical slot "held" came through')
+    assert_connector_fails(lab, "held")
+
+
+@pytest.mark.long
+def test_one_restart_serves_all_slots_and_only_the_name_of_an_abandoned_slot_stays(lab):
+    def starts(name):
+        return lab.nodes[name].log.read_text().count("action: stop: it needs a restart to load")
+
+    before = {name: starts(name) for name in lab.replicas()}
+    lab.patch_config({"ignore_slots": [{"name": "ignored"}]})
+    for slot in ("first", "second", "ignored", "pg_1_sync_2_3"):
+        make_slot(lab, slot)
+    for slot in ("first", "second"):
+        for name in lab.replicas():
+            lab.wait_for(lambda: kind(lab, name, slot) == "logical", "a copy after a minute")
+    assert {name: starts(name) - 1 for name in lab.replicas()} == before
+    for name in lab.replicas():
+        assert kind(lab, name, "ignored") == kind(lab, name, "pg_1_sync_2_3") == []
+        lab.wait_for(lambda: lab.try_sql(name, f"SHOW {FEEDBACK}") == [("on",)], FEEDBACK)
+
+    lab.patch_config({"member_slots_ttl": 30, "ignore_slots": [{"name": "second"}]})
+    for name in lab.replicas():
+        lab.wait_for(lambda: keeps_wal(lab, name, "first") is False, "only the name")
+        lab.wait_for(lambda: kind(lab, name, "second") == [], "no copy of an ignored slot")
+        lab.wait_for(lambda: lab.sql(name, f"SHOW {FEEDBACK}") == [("off",)], "no feedback")
+    wait_for_words(lab, 'a failover loses the logical slot "first"')
+    lab.sql(None, "SELECT pg_drop_replication_slot('second')")
+    old = hand_over(lab, lab.replicas()[0])
+    assert_connector_fails(lab, "first")
+    lab.wait_for(lambda: keeps_wal(lab, old, "first") is False, "no WAL on the former primary")
+    lab.patch_config({"member_slots_ttl": None, "ignore_slots": None})
+
+
+@pytest.mark.long
+def test_a_written_hot_standby_feedback_off_stays_and_the_name_is_blocked(lab):
+    lab.patch_config({"postgresql": {"parameters": {FEEDBACK: "off"}}})
+    lab.wait_until_applied()
+    before, new = postmasters(lab), lab.replicas()[0]
+    with connector(lab, "plain"):
+        lab.wait_for(lambda: keeps_wal(lab, new, "plain") is False, "its name")
+        wait_for_words(lab, 'a failover loses the logical slot "plain"')
+        old = hand_over(lab, new)
+    assert_connector_fails(lab, "plain")
+    for name in lab.nodes:
+        assert lab.sql(name, f"SHOW {FEEDBACK}") == [("off",)]
+        assert name == old or lab.nodes[name].postmaster() == before[name]
+    lab.patch_config({"postgresql": {"parameters": {FEEDBACK: None}}})
