@@ -47,16 +47,17 @@ static const struct slot_wish *find_wish(const struct slot_scene *scene, const c
     return NULL;
 }
 
-/* Who finds a slot just after a start of the daemon or the server cannot know whether a reader is
- * about to come back. The readers of the primary's logical slots do not come back to a standby. */
+/* The reader of a slot that is seen for the first time may be about to connect. But the readers of
+ * the primary's logical slots do not come back to a standby, so such a slot is new only if the
+ * server was a standby at the look before. */
 static uint64_t last_use(
     const struct slot_scene *scene, const struct slot_found *slot, const struct slot_found *known,
-    bool is_first_look)
+    bool was_standby)
 {
     if (slot->was_ours || (slot->is_logical && !scene->in_recovery)) {
         return 0;
     }
-    if (slot->is_active || (is_first_look && !slot->is_logical && slot->restart_lsn != 0)) {
+    if (slot->is_active || (known == NULL && (!slot->is_logical || was_standby))) {
         return scene->now_ms;
     }
     return known != NULL ? known->used_ms : 0;
@@ -75,15 +76,13 @@ static bool makes(const struct slot_plan *plan, const char *name)
 void slot_plan_remember(
     struct slot_scene *scene, const struct slot_scene *before, const struct slot_plan *planned)
 {
-    const bool is_new_start = before == NULL || before->start_id != scene->start_id;
-
     for (uint32_t i = 0; i < scene->found_count; i++) {
         struct slot_found *slot = &scene->found[i];
         const struct slot_found *known = before == NULL ? NULL : slot_plan_find(before, slot->name);
 
         slot->was_ours = slot->was_ours || find_wish(scene, slot->name) != NULL ||
                          (known != NULL && known->was_ours) || makes(planned, slot->name);
-        slot->used_ms = last_use(scene, slot, known, is_new_start && known == NULL);
+        slot->used_ms = last_use(scene, slot, known, before != NULL && before->in_recovery);
         slot->has_failed = known != NULL && known->has_failed;
     }
 }

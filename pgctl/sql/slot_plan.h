@@ -2,9 +2,9 @@
  * pgctl/sql/slot_plan.h - decides which replication slots are dropped, made and moved. Pure.
  *
  * A slot that nobody needs would keep WAL until the disk is full, so it is dropped. But a drop
- * cannot be undone. So no slot is dropped in a pause, and an unknown slot that had a reader gets
- * as much time as the slot of an absent member. The logical slots of the settings are not planned
- * here; see pgctl/local/slots/logical_uv.c.
+ * cannot be undone. So no slot is dropped in a pause, and an unknown slot that is new or had a
+ * reader gets as much time as the slot of an absent member. The logical slots of the settings are
+ * not planned here; see pgctl/local/slots/logical_uv.c.
  */
 #ifndef PGBATON_PGCTL_SLOT_PLAN_H
 #define PGBATON_PGCTL_SLOT_PLAN_H
@@ -23,7 +23,7 @@ struct slot_found {
 
     /* slot_plan_remember() carries these from one look to the next. */
     bool was_ours;    /* It has been the slot of a member, or one of the settings. */
-    uint64_t used_ms; /* When it may last have had a reader that is not ours; 0: never. */
+    uint64_t used_ms; /* When it was new, or had a reader that is not ours; 0: never. */
     bool has_failed;  /* The last statement for it has failed, and the log has said so. */
 };
 
@@ -41,9 +41,8 @@ struct slot_scene {
     uint32_t found_count;
     const struct slot_wish *wishes; /* If there is no room for all, the first ones are made. */
     uint32_t wish_count;
-    uint32_t most;     /* max_replication_slots */
-    uint64_t end_lsn;  /* No slot moves past this. */
-    uint64_t start_id; /* Of the server. */
+    uint32_t most;    /* max_replication_slots */
+    uint64_t end_lsn; /* No slot moves past this. */
     uint64_t now_ms;
     uint64_t patience_ms; /* member_slots_ttl */
     bool use_slots;       /* Otherwise physical slots without a wish are somebody else's. */

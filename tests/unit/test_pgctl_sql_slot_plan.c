@@ -128,9 +128,9 @@ static void test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_
     assert_plan(&before, "");
     scene.now_ms += PATIENCE_MS - 1;
     slot_plan_remember(&scene, &before, &no_steps);
-    assert_plan(&scene, "drop removed, drop never_read");
+    assert_plan(&scene, "drop removed");
     scene.now_ms++;
-    assert_plan(&scene, "drop barman, drop removed, drop found, drop never_read");
+    assert_plan(&scene, "drop barman, drop removed, drop found");
 }
 
 static void test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_leaves(void **state)
@@ -152,18 +152,28 @@ static void test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_l
     assert_plan(&scene, "drop n2");
 }
 
-static void test_a_slot_that_is_first_seen_after_a_restart_may_have_had_a_reader(void **state)
+static void test_a_new_slot_waits_for_its_first_reader(void **state)
 {
-    struct slot_found found[] = {FOUND(.name = "barman", .restart_lsn = 0x100)};
-    const struct slot_scene before = scene_of(NULL, 0);
-    struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
+    struct slot_found first[] = {
+        FOUND(.name = "barman"), FOUND(.name = "decoded_here", .is_logical = true)};
+    struct slot_found later[] = {first[0], first[1]};
+    struct slot_scene empty = scene_of(NULL, 0);
+    struct slot_scene before = scene_of(first, ARRAY_SIZE(first));
+    struct slot_scene scene = scene_of(later, ARRAY_SIZE(later));
 
     (void)state;
-    slot_plan_remember(&scene, &before, &no_steps);
-    assert_plan(&scene, "drop barman");
-    scene.start_id++;
+    empty.in_recovery = before.in_recovery = scene.in_recovery = true;
+    before.follows = scene.follows = true;
+    slot_plan_remember(&before, &empty, &no_steps);
+    assert_plan(&before, "");
+    scene.now_ms += PATIENCE_MS - 1;
     slot_plan_remember(&scene, &before, &no_steps);
     assert_plan(&scene, "");
+    scene.now_ms++;
+    assert_plan(&scene, "drop barman, drop decoded_here");
+    empty.in_recovery = false;
+    slot_plan_remember(&before, &empty, &no_steps);
+    assert_plan(&before, "drop decoded_here");
 }
 
 static void test_slots_move_forward_as_far_as_the_wal_goes(void **state)
@@ -241,7 +251,7 @@ int main(void)
         cmocka_unit_test(test_a_standby_keeps_logical_slots_until_it_follows_another_primary),
         cmocka_unit_test(test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not),
         cmocka_unit_test(test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_leaves),
-        cmocka_unit_test(test_a_slot_that_is_first_seen_after_a_restart_may_have_had_a_reader),
+        cmocka_unit_test(test_a_new_slot_waits_for_its_first_reader),
         cmocka_unit_test(test_slots_move_forward_as_far_as_the_wal_goes),
         cmocka_unit_test(test_without_room_the_first_slots_are_made_and_the_others_still_move),
         cmocka_unit_test(test_places_are_whole_and_are_read_in_each_form_of_a_position),
