@@ -15,7 +15,7 @@ python=${PYTHON:-/usr/bin/python3}
 cores=$(nproc)
 logs=build/${1:?name quick, check or check-rest}
 # The steps have their own modes and folders, whatever make was called with.
-unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS FILES CHANGED CLUSTER LAPS STEPS PGFILES_SEED PGFILES_COUNT
+unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS FILES CHANGED CLUSTER ORIGIN TTL LAPS STEPS PGFILES_SEED PGFILES_COUNT
 export LC_ALL=C.UTF-8 PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
 if [ -n "${CHECK_CACHE:-}" ] && [ -d /usr/lib/ccache ]; then
     export PATH="/usr/lib/ccache:$PATH" CCACHE_DIR="$CHECK_CACHE/ccache" CCACHE_MAXSIZE=2G \
@@ -74,15 +74,23 @@ quick() {
 
 compute() { without_servers make_gcc; }
 
+drill_the_defaults() {
+    pytest_step drill-defaults 900 env ORIGIN=grown SEED=1 HOURS=0 \
+        "FAULTS=cut-off-the-primary switch-over" "$python" -m pytest -q -ra tests/jepsen/drill.py
+}
+
 check() {
     step build 600 $(make_gcc build-clusters)
     [ "$code" -eq 0 ] || { echo 'left out: all tests, because the build has failed'; return; }
     behind compute
+    drill_the_defaults >"$logs/defaults.report" & # It waits a minute until its slot is copied.
+    pid_defaults=$!
     counted guard-and-store 1800 $(make_gcc io) \
         "IO_SRC=$(echo tests/io/test_guard.c tests/io/test_raft_*.c)"
     counted pgfiles 1800 $(make_gcc readers)
     pytest_step drill 900 env SEED=1 HOURS=0 "FAULTS=isolate kill-the-postmaster cut-the-power" \
         "$python" -m pytest -q -ra tests/jepsen/test_hardware.py tests/jepsen/drill.py
+    finish defaults
     pytest_step life 1200 env SEED=1 "$python" -u -m pytest -q -ra -s "$life"
     finish compute
     cat <<END

@@ -1,8 +1,9 @@
 """Faults at random while clients write, and then a verdict on what they saw; see `make drill`.
 
-SEED chooses the workloads, the faults, their victims and how long they last. HOURS says for how long,
-MODE is one of MODES, and NODES is their number, or "sites" (see sites.py). With FAULTS, names of
-faults, a run has just these, one after the other. What happens in between depends on the machine
+SEED chooses the workloads, the faults, their victims and how long they last. HOURS says for how
+long, MODE is one of MODES, and NODES is their number, or "sites" (see sites.py). ORIGIN is
+"quickstart", or a cluster of origins.py. TTL replaces the cluster's own `ttl`. With FAULTS, names
+of faults, a run has just these, one after the other. What happens in between depends on the machine
 too, so that a seed does not repeat a run exactly.
 
 Each run leaves its history, its page and, if it failed, the logs of the nodes in build/drill.
@@ -24,24 +25,33 @@ import pytest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e/lab"))
 
 import client  # noqa: E402
+import connector  # noqa: E402
 import edn  # noqa: E402
 import faults  # noqa: E402
 import floating  # noqa: E402
 import judge  # noqa: E402
+import logical  # noqa: E402
 import net  # noqa: E402
+import origins  # noqa: E402
 import page  # noqa: E402
+import reader  # noqa: E402
 import servers  # noqa: E402
 import sites  # noqa: E402
 from disk import Disk  # noqa: E402
 from for_good import LabWithGaps, wait_for_a_commit  # noqa: E402
 from hardware import Hardware  # noqa: E402
-from lab import PATIENCE, ROOT, WRITE_PORT, dsn  # noqa: E402
+from lab import PATIENCE, ROOT, TTL, WRITE_PORT, dsn  # noqa: E402
 
 HOURS = float(os.environ.get("HOURS", "0.1"))
 SEED = int(os.environ.get("SEED", "1"))
 MODE = os.environ.get("MODE", "quorum")
 NODES = os.environ.get("NODES", "3")
+ORIGIN = os.environ.get("ORIGIN") or "quickstart"
 HAS_SITES = NODES == "sites"
+HAS_DEFAULTS = ORIGIN != "quickstart"
+if HAS_DEFAULTS and (ORIGIN not in origins.LABS or HAS_SITES or MODE != "quorum"):
+    raise ValueError(f"ORIGIN is quickstart, or one of {', '.join(origins.LABS)} without a MODE "
+                     "and without sites")
 NAMED = faults.NAMED | {fault.name: fault for fault in sites.FAULTS if HAS_SITES}
 CHOSEN = [NAMED[name] for name in os.environ.get("FAULTS", "").split()]
 
@@ -51,9 +61,9 @@ RUNS = max(1, round(HOURS * 3600 / RUN_SECONDS))
 OUT = ROOT / "build/drill"
 VOLUMES = {"raft": 32, "postgres": 1000}  # MiB
 FAST_PPM = [-4950, 4950, 0]  # Leases are safe if the rates of two clocks differ by at most 1 %.
-# With synchronous replication a primary that was replaced may still be read for a moment. In every
-# other seed it may not.
-STRICT_READS = MODES[MODE] == "off" or SEED % 2 == 1
+# With an even seed the quick start's cluster gets `strict_reads: false`. With synchronous
+# replication a primary that was replaced may then still be read for a moment.
+STRICT_READS = HAS_DEFAULTS or MODES[MODE] == "off" or SEED % 2 == 1
 SYNCHRONOUS = {
     "synchronous_mode": MODES[MODE],
     "synchronous_node_count": 1,
@@ -62,14 +72,18 @@ SYNCHRONOUS = {
 # With nodes that stay off, other faults could take the majority for good. So only FAULTS has them.
 KINDS = [
     fault for fault in faults.FAULTS
-    if (MODE != "async" or "synchronous" not in fault.name) and fault.name != "leave-nodes-off"
+    if fault.name != "leave-nodes-off"
+    and not ("synchronous" in fault.name and (MODE == "async" or HAS_DEFAULTS))
 ]
-# Each change of primary begins a file of WAL, so there are many.
-DCS = {
-    **SYNCHRONOUS,
-    "strict_reads": STRICT_READS,
-    "postgresql": {"parameters": {"max_wal_size": "128MB", "min_wal_size": "32MB"}},
-}
+# Each change of primary begins a file of WAL, so there are many. The connector needs the level.
+PARAMETERS = {"max_wal_size": "128MB", "min_wal_size": "32MB", "wal_level": "logical"}
+DCS = {"postgresql": {"parameters": PARAMETERS}}
+if not HAS_DEFAULTS:
+    DCS |= SYNCHRONOUS
+if os.environ.get("TTL"):
+    DCS["ttl"] = int(os.environ["TTL"])
+if not STRICT_READS:
+    DCS["strict_reads"] = False
 if HAS_SITES:  # With the other values nobody takes over from a lost site.
     DCS["synchronous_cross_site"] = ["prefer_remote", "remote_only"][SEED // 2 % 2]
 
@@ -98,14 +112,28 @@ class Notes:
 
 
 class Client:
-    """A running client.py. It has what Lab knows of a probe, so that it survives a power cut."""
+    """A running program that writes a log. It has what Lab knows of a probe, so that it survives a
+    power cut."""
 
-    def __init__(self, lab, log, where, target, *words):
+    def __init__(self, lab, program, log, where, target, *words):
         self.log = log
         with open(log.with_suffix(".err"), "w") as errors:
-            command = (sys.executable, client.__file__, log, *words, target + OPTIONS)
+            command = (sys.executable, program.__file__, log, *words, target + OPTIONS)
             self.process = lab.net.popen(where, [*map(str, command)], stderr=errors)
+        self.lab = lab
         lab.probes.append(self)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+        self.lab.probes.remove(self)
+
+
+def all_hosts(lab):
+    return dsn(",".join(node.address for node in lab.nodes.values()))
 
 
 def client_places(lab):
@@ -113,27 +141,55 @@ def client_places(lab):
 
     The last ones are there for a primary that serves on although it is cut off.
     """
-    addresses = [node.address for node in lab.nodes.values()]
     proxy = dsn(lab.net.addresses["client"], WRITE_PORT)
-    places = [("client", dsn(",".join(addresses)))] * 2 + [("client", proxy)] * 2
+    places = [("client", all_hosts(lab))] * 2 + [("client", proxy)] * 2
     return places + [(name, dsn(node.address)) for name, node in lab.nodes.items()]
 
 
 @contextlib.contextmanager
 def clients(lab, workload, table, places):
     """One client for each (host, connection string), until the end of the block."""
-    running = []
-    try:
-        for number, (where, target) in enumerate(places):
-            log = lab.dir / f"{table}-{number}.edn"
-            words = (workload, table, number, len(places))
-            running.append(Client(lab, log, where, target, *words))
-        yield running
-    finally:
-        for one in running:
-            one.process.kill()
-            one.process.wait()
-            lab.probes.remove(one)
+    with contextlib.ExitStack() as stack:
+        yield [
+            stack.enter_context(Client(lab, client, lab.dir / f"{table}-{number}.edn", where,
+                                       target, workload, table, number, len(places)))
+            for number, (where, target) in enumerate(places)
+        ]
+
+
+@contextlib.contextmanager
+def readers(lab, table):
+    """One on each node, for a primary that is replaced while clients still reach it."""
+    with contextlib.ExitStack() as stack:
+        yield [
+            stack.enter_context(Client(lab, reader, lab.dir / f"{table}-reader-{name}.edn", name,
+                                       dsn(node.address), name))
+            for name, node in lab.nodes.items()
+        ]
+
+
+@contextlib.contextmanager
+def consumer(lab, notes, workload, table):
+    """It is owed all that is written in the block. The slot stays from run to run.
+
+    The result is a function that waits until the replicas have their copies of the slot again.
+    """
+    log = lab.dir / f"{table}-connector.edn"
+    changed = f"{table}_receipts" if workload == "bank" else table
+    lab.slot.prepare()
+    with Client(lab, connector, log, "client", all_hosts(lab), lab.slot.name, changed) as running:
+        is_copied = lab.slot.wait_for_copies(logical.FIRST_COPY_SECONDS)
+
+        def wait_for_copies():
+            if is_copied and not logical.has_noted(log, "refused", "recreate"):
+                lab.slot.wait_for_copies(logical.COPY_SECONDS)
+
+        notes.add("subscribe", "consumer")
+        yield wait_for_copies
+        logical.drain(lab, log, changed)
+        assert_all_run([running])
+    if logical.has_noted(log, "refused"):
+        lab.slot.renew()
 
 
 def assert_all_run(running):
@@ -149,6 +205,11 @@ def may_follow(earlier, kinds):
     """People have to help if a majority loses its Raft stores, and that may be the primary alone."""
     is_weak = any(fault.forgets or fault.stops for fault in earlier)
     return [fault for fault in kinds if not (is_weak and fault.forgets)]
+
+
+def stretch(lab):
+    """The longest faults must outlast a lease, or else they would cause no failover."""
+    return max(1, (lab.ttl + 2 * TTL) / 6)
 
 
 def hit(lab, rng, notes, kinds):
@@ -171,7 +232,7 @@ def hit(lab, rng, notes, kinds):
             notes.add(fault.name, on=name, role="primary" if name == primary else "standby")
             with contextlib.suppress(ProcessLookupError):  # It ended by the fault before.
                 ends.append(fault.hit(lab, name, rng, undo))
-        usual_end = time.monotonic() + rng.choice([0.0, 0.5, 1.5, 3.0, 6.0])
+        usual_end = time.monotonic() + rng.choice([0.0, 0.5, 1.5, 3.0, 6.0]) * stretch(lab)
         end = max(filter(None, ends), default=usual_end)
         time.sleep(max(0, end - time.monotonic()))  # The length of the fault is part of it.
         faults.heal(lab)
@@ -182,9 +243,10 @@ def hit(lab, rng, notes, kinds):
 def note_reports(lab, notes):
     """Notes what is new in `pgbatonctl lost`. A node keeps only its last reports."""
     for report in json.loads(lab.ctl("lost", "-f", "json", check=False).stdout):
-        xids = servers.listed_xids(pathlib.Path(report["directory"], "transactions").read_text())
-        if (report["directory"], xids) not in notes.reports:
-            notes.reports.add((report["directory"], xids))
+        folder = lab.path_on(report["member"], report["directory"])
+        xids = servers.listed_xids((folder / "transactions").read_text())
+        if (folder, xids) not in notes.reports:
+            notes.reports.add((folder, xids))
             facts = {key: report[key] for key in ("timeline", "transactions")}
             notes.add("lost", "daemon", value=xids, on=report["member"], **facts)
 
@@ -248,10 +310,12 @@ def read_all(lab, notes, workload, table, keys):
 def assert_same_everywhere(lab, table):
     lab.wait_until_replicated()
     query = f"SELECT count(*), md5(string_agg(t::text, ' ' ORDER BY t::text)) FROM {table} t"
-    lab.wait_for(
-        lambda: len({tuple(lab.sql(name, query)) for name in lab.nodes}) == 1,
-        "the same rows on all nodes",
-    )
+
+    def are_the_same():
+        found = [lab.try_sql(name, query) for name in lab.nodes]  # A replica may be restarting.
+        return found[0] and found.count(found[0]) == len(found)
+
+    lab.wait_for(are_the_same, "the same rows on all nodes")
 
 
 def write_history(path, notes, logs):
@@ -299,16 +363,21 @@ def run(lab, path, number):
     table = f"drill{number}"
     notes = lab.notes = Notes()
     may_lose = False
+    lets_copies_return = number % 3 != 2  # Else a fault may meet a replica that lacks the slot.
     first_key = client.some_key(rng) - client.KEYS
     prepare(lab, notes, workload, table)
     try:
-        with clients(lab, workload, table, client_places(lab)) as running:
+        with (consumer(lab, notes, workload, table) as wait_for_copies,
+              readers(lab, table) as reading,
+              clients(lab, workload, table, client_places(lab)) as running):
             for kinds in plan(rng):
                 may_lose |= MODE == "async" and any(fault.costs_rows for fault in kinds)
+                if lets_copies_return and not lab.off:
+                    wait_for_copies()
                 time.sleep(rng.uniform(0.5, 2.0))  # Some time of peace, which the page shows.
-                with floating.none_hangs(lab):
+                with floating.none_hangs(lab) if lab.is_shipped else contextlib.nullcontext():
                     episode(lab, rng, notes, kinds)
-            assert_all_run(running)
+            assert_all_run(running + reading)
         keys = range(first_key, client.some_key(rng) + client.KEYS)
         read_all(lab, notes, workload, table, keys)
         if lab.off:
@@ -335,7 +404,8 @@ def make_disks(node):
     images = node.dir / "images"
     images.mkdir()
     net.mount_memory(images, sum(VOLUMES.values()))
-    return [Disk(node.dir / name, images / name, size) for name, size in VOLUMES.items()]
+    folders = {"raft": node.raft, "postgres": node.home}
+    return [Disk(folders[name], images / name, size) for name, size in VOLUMES.items()]
 
 
 @contextlib.contextmanager
@@ -343,14 +413,16 @@ def new_lab():
     if HAS_SITES:
         lab = sites.LabWithSites(dcs=DCS)
     else:
-        lab = LabWithGaps([f"n{i}" for i in range(1, int(NODES) + 1)], dcs=DCS)
+        names = [f"n{i}" for i in range(1, int(NODES) + 1)]
+        lab = origins.LABS.get(ORIGIN, LabWithGaps)(names, dcs=DCS)
     with lab:
         for number, node in enumerate(lab.all_nodes()):
             node.disks = make_disks(node)
             fast_ppm = FAST_PPM[(SEED + number) % len(FAST_PPM)]
             node.hardware = Hardware(node, uptime=1000 * number, fast_ppm=fast_ppm)
-        lab.start()
-        lab.wait_until_healthy()
+        lab.begin()
+        lab.ttl = lab.state(lab.wait_for_primary())["lease"]["ttl_ms"] / 1000
+        lab.slot = logical.Slot(lab, is_patient=HAS_DEFAULTS)
         with lab.haproxy():
             yield lab
 
@@ -375,7 +447,8 @@ class Labs:
             self.lab = self.open.enter_context(new_lab())
         self.lab.bring_back()
         self.lab.recover()
-        self.lab.patch_config(SYNCHRONOUS)  # The run before may have changed them.
+        if not HAS_DEFAULTS:
+            self.lab.patch_config(SYNCHRONOUS)  # The run before may have changed them.
         return self.lab
 
 
@@ -390,7 +463,7 @@ def labs():
 
 @pytest.mark.parametrize("number", range(RUNS))
 def test_a_drill_finds_nothing(labs, number):
-    path = OUT / f"{MODE}-{NODES}-{SEED}-{number:04}.edn"
+    path = OUT / f"{ORIGIN if HAS_DEFAULTS else MODE}-{NODES}-{SEED}-{number:04}.edn"
     lab = labs.whole()
     try:
         run(lab, path, number)

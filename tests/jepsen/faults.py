@@ -16,8 +16,8 @@ import subprocess
 import time
 
 from for_good import leave_a_minority_off
-from hardware import OTHER_BUILD
-from lab import ANSWER_LATEST, BUILD, PATIENCE, POSTGRES_PORT, REST_PORT, full
+from hardware import OTHER_BUILD, release_of
+from lab import ANSWER_LATEST, BUILD, PATIENCE, POSTGRES_PORT, REST_PORT, SLOW_POLL_SECONDS, full
 
 # `costs_rows`: without synchronous replication it may lose the last commits. `hits_one`: if the node
 # is a standby, the primary must not notice anything. `forgets`: the node has lost its Raft store.
@@ -67,6 +67,19 @@ def leave_only_clients(lab, name, rng, undo):
     """No other node reaches it, but clients do."""
     for other in lab.nodes.keys() - {name}:
         lab.net.cut(name, other)
+
+
+@fault(hits_one=False)
+def cut_off_the_primary(lab, name, rng, undo):
+    """Only clients reach it, until another node has been the primary for a second."""
+    old = lab.primary() or name
+    leave_only_clients(lab, old, rng, undo)
+    end = time.monotonic() + lab.ttl + ANSWER_LATEST  # Another fault may prevent a failover.
+    while time.monotonic() < end:
+        if any(lab.status(other, "/primary") == 200 for other in lab.nodes.keys() - {old}):
+            return time.monotonic() + 1
+        time.sleep(SLOW_POLL_SECONDS)
+    return end
 
 
 @fault(hits_one=False)
@@ -437,6 +450,8 @@ def replace_a_member(lab, name, rng, undo):
 
 def replace_programs(lab, names, build):
     """As the package does it: only the daemon is replaced. One node after the other."""
+    if release_of(build) != release_of(BUILD):
+        lab.notes.add("unprotected", "consumer")
     for name in names:
         lab.nodes[name].hardware.install(build)
         lab.kill_daemon(name)

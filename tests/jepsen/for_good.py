@@ -6,6 +6,7 @@ while the votes rest.
 """
 
 import contextlib
+import pathlib
 import re
 import signal
 import threading
@@ -24,6 +25,16 @@ class LabWithGaps(Lab):
         self.size = len(names)
         self.off = set()
         self.notes = None  # Of the present run.
+        self.ttl = None  # In seconds, as the cluster has stored it.
+        self.slot = None  # Of the connector.
+
+    def begin(self):
+        self.start()
+        self.wait_until_healthy()
+
+    def path_on(self, name, path):
+        """Where the drill finds a file that this node names."""
+        return pathlib.Path(path)
 
     def leave_off(self, name):
         self.dismiss(name)

@@ -6,11 +6,14 @@ booted at another time, so that the boot clock of one node means nothing to the 
 
 import contextlib
 import errno
+import functools
 import itertools
 import os
 import pathlib
+import re
 import shutil
 import struct
+import subprocess
 import threading
 
 from lab import BUILD
@@ -21,6 +24,13 @@ OTHER_BUILD = pathlib.Path(os.environ.get("OTHER_BUILD") or BUILD).absolute()
 LIBRARY = BUILD / "tests/jepsen/hardware.so"
 
 SWING_SECONDS = 0.2
+
+
+@functools.cache
+def release_of(build):
+    """Such as "0.7.0", without the revision."""
+    said = subprocess.check_output([build / "pgbaton", "--version"], text=True)
+    return re.search(r"\d+\.\d+\.\d+", said)[0]
 
 
 class Hardware:
@@ -38,10 +48,11 @@ class Hardware:
         path.touch()
         self.file = open(path, "r+b", buffering=0)
         self.behave()
-        node.command = (
+        self.prefix = (
             *("unshare", "--time", f"--boottime={uptime}", f"--monotonic={uptime}"),
-            *("env", f"LD_PRELOAD={LIBRARY}", f"HARDWARE={path}", str(self.programs / "pgbaton")),
+            *("env", f"LD_PRELOAD={LIBRARY}", f"HARDWARE={path}"),
         )
+        node.command = (*self.prefix, str(self.programs / "pgbaton"))
 
     def behave(self, clock_ahead=0.0, sync_seconds=0.0, sync_fails=False):
         """From now on, and else as it should."""

@@ -34,14 +34,14 @@ class Operation:
 
 
 def read(path):
-    """(the operations of all clients, the lines of all others)."""
+    """(the operations of all clients, the lines of all others, each with its `place`)."""
     operations, others = [], []
     pending = {}
     with open(path, encoding="utf-8-sig", errors="replace") as lines:
         for place, event in enumerate(edn.maps(lines)):
             process = event.get("process")
             if not isinstance(process, int):
-                others.append(event)
+                others.append({**event, "place": place})
             elif event["type"] == "invoke":
                 if process in pending:
                     raise ValueError(f"process {process} begins before it has ended: {event}")

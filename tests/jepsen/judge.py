@@ -10,6 +10,7 @@ import collections
 import sys
 
 import bank
+import consumers
 import history
 import list_append
 import rw_register
@@ -55,6 +56,8 @@ def anomalies(operations, notes, options):
     if not operations:
         raise ValueError("the history is empty")
     yield from servers.two_writers(operations, options.old_reads)
+    if not options.old_reads:
+        yield from servers.old_reads(operations, notes)
     if options.within is not None:
         yield from service.check(operations, notes, options.within)
     survivors = operations
@@ -63,6 +66,7 @@ def anomalies(operations, notes, options):
         yield from wrong
     if options.reports:
         yield from servers.wrong_reports(operations, survivors, notes)
+    yield from consumers.check(survivors, notes)
     yield from MODELS[options.model](survivors, options)
 
 

@@ -650,6 +650,130 @@ def note(f, second, **more):
     return {"process": "nemesis", "type": "info", "f": f, "value": None, "time": second * 10**9, **more}
 
 
+def answer(node, timeline, second):
+    return note("answer", second, process="reader", value=timeline, on=node)
+
+
+def failover(*notes):
+    """n2 acknowledges its first commit at 2.1 s."""
+    return [*history(add(1, **on("n1", 1, 0)), add(2, **on("n2", 2, 2)), read(1, 2)), *notes]
+
+
+@good("set")
+def each_primary_answers_in_its_time():
+    return failover(answer("n1", 1, 1), answer("n1", 1, 2), answer("n2", 2, 3), answer("n1", 3, 4))
+
+
+@bad("set", "old-read")
+def a_replaced_primary_answers():
+    return failover(answer("n1", 1, 3))
+
+
+@bad("set", "old-read", "--may-lose", "1000")
+def a_replaced_asynchronous_primary_answers():
+    return failover(answer("n1", 1, 3))
+
+
+@good("set", "--old-reads")
+def a_replaced_primary_answers_without_strict_reads():
+    return failover(answer("n1", 1, 3))
+
+
+@good("set")
+def a_paused_machine_answers_when_it_resumes():
+    return failover(note("pause-the-machine", 1, on="n1"), answer("n1", 1, 3))
+
+
+@bad("set", "old-read")
+def the_pause_of_another_machine_is_no_excuse():
+    return failover(note("pause-the-machine", 1, on="n3"), answer("n1", 1, 3))
+
+
+@bad("set", "old-read")
+def an_earlier_pause_is_no_excuse():
+    return failover(note("pause-the-machine", 0, on="n1"), note("whole", 1), answer("n1", 1, 3))
+
+
+# --- Logical consumers. ---
+
+
+def consumer(f, *values):
+    return note(f, 0, process="consumer", value=values)
+
+
+def consumed(*notes):
+    """Three elements are added after the subscription."""
+    return [consumer("subscribe"), *history(add(1), add(2), add(3), read(1, 2, 3)), *notes]
+
+
+@good("set")
+def a_consumer_gets_changes_twice_and_one_that_is_lost():
+    return consumed(*(consumer("receive", each) for each in (1, 9, 1, 2, 3)), consumer("caught-up"))
+
+
+@bad("set", "missed-change")
+def a_consumer_recreates_its_slot_and_skips_a_change():
+    return consumed(consumer("receive", 1), consumer("recreate"), consumer("receive", 3),
+                    consumer("caught-up"))
+
+
+@bad("set", "missed-change")
+def a_consumer_catches_up_without_the_last_change():
+    return consumed(consumer("receive", 1), consumer("receive", 2), consumer("caught-up"))
+
+
+@good("set")
+def a_consumer_fails_at_a_blocked_name():
+    return consumed(consumer("receive", 1), consumer("refused"))
+
+
+@bad("set", "missed-change")
+def a_consumer_has_skipped_a_change_before_it_fails():
+    return consumed(consumer("receive", 1), consumer("receive", 3), consumer("refused"))
+
+
+@bad("set", "consumer-stalls")
+def a_consumer_waits_without_an_error():
+    return consumed(consumer("receive", 1))
+
+
+@good("set")
+def an_older_release_loses_the_slot():
+    return consumed(consumer("receive", 1), consumer("unprotected"), consumer("recreate"),
+                    consumer("receive", 3), consumer("caught-up"))
+
+
+@bad("set", "missed-change")
+def a_consumer_has_skipped_a_change_before_an_older_release_runs():
+    return consumed(consumer("receive", 2), consumer("unprotected"), consumer("caught-up"))
+
+
+@good("set")
+def a_snapshot_has_what_came_before_the_subscription():
+    return [*history(add(1)), consumer("subscribe"), *later(history(add(2), read(1, 2))),
+            consumer("receive", 2), consumer("caught-up")]
+
+
+@good("set", "--may-lose", "1000")
+def a_consumer_lacks_what_is_lost_or_was_never_acknowledged():
+    steps = history(add(1, **on("n1", 1, 0)), add(2, **on("n1", 1, 1)), add(3) | {"type": "info"},
+                    add(4, **on("n2", 2, 9)), read(1, 4))
+    return [consumer("subscribe"), *steps, consumer("receive", 1), consumer("receive", 4),
+            consumer("caught-up")]
+
+
+@bad("list-append", "missed-change")
+def a_consumer_misses_an_append():
+    return [consumer("subscribe"), *history(t(a("x", 1)), t(r("x", 1), a("x", 2))),
+            consumer("receive", 2), consumer("caught-up")]
+
+
+@bad("rw-register", "missed-change")
+def a_consumer_misses_a_value_that_is_overwritten():
+    return [consumer("subscribe"), *history(t(w("x", 1)), t(v("x", 1), w("x", 2))),
+            consumer("receive", 2), consumer("caught-up")]
+
+
 @good("set")
 def jepsen_notes_its_own_faults():
     return [{"process": "nemesis", "type": "info", "f": "start"}, *history(add(1), read(1))]

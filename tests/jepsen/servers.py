@@ -5,6 +5,8 @@ the transaction; and :executed, the time shortly before the commit, by the clock
 with an unknown outcome has them too.
 
 A line with :f :lost is a report of `pgbatonctl lost`. Its :value has the xids that the report lists.
+A line with :f :answer says that the node :on has answered a query as a primary. Its :value is the
+timeline, and its :time is when the query was sent.
 """
 
 import collections
@@ -49,6 +51,29 @@ def two_writers(operations, old_reads):
             )
         newest = max(reigns[reign], key=lambda o: o.facts["executed"])
         latest = max(filter(None, (latest, newest)), key=lambda o: o.facts["executed"])
+
+
+def old_reads(operations, notes):
+    """A primary answered a query that was sent after its successor had acknowledged a commit.
+
+    A paused machine may answer at the moment when it resumes, before its guard runs.
+    """
+    firsts = [min(reign, key=lambda o: o.facts["time"]) for reign in by_reign(operations).values()]
+    paused = set()
+    for note in notes:
+        f = note.get("f")
+        if f == "pause-the-machine":
+            paused.add(note["on"])
+        elif f == "whole":
+            paused.clear()
+        elif f == "answer" and note["on"] not in paused:
+            newer = [o for o in firsts
+                     if o.facts["timeline"] > note["value"] and o.facts["time"] < note["time"]]
+            if newer:
+                late = (note["time"] - newer[0].facts["time"]) / 1e9
+                yield "old-read", (
+                    f"{note['on']} answered on timeline {note['value']}, {late:.3f} s after "
+                    f"{newer[0].facts['node']} had acknowledged T{newer[0].start}")
 
 
 def wrong_losses(operations, lost, may_lose):

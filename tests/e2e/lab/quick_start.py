@@ -105,16 +105,22 @@ class QuickStartLab(Lab):
 
     def start(self, *names):
         for node in map(self.node, names or self.nodes):
-            machine, settings = node.machine, node.read_settings()
-            if machine.holder.poll() is not None:
-                machine.boot()
-                prepare(machine, self.postgresql)
+            settings = node.read_settings()
+            if node.machine.holder.poll() is not None:
+                self._boot(node)
             node.data, node.raft = (self.outside(node.name, settings[section]["data_dir"])
                                     for section in ("postgresql", "raft"))
-            # The shell drops the path of the settings that Lab adds, which is that from outside.
-            node.command = self._inside(
-                node, "sh", "-c", f"exec {AS_THE_SERVICE} pgbaton /{SETTINGS}")
+            node.command = self._daemon_command(node)
         super().start(*names)
+
+    def _boot(self, node):
+        node.machine.boot()
+        prepare(node.machine, self.postgresql)
+
+    def _daemon_command(self, node, prefix=(), program="pgbaton"):
+        """The shell drops the path of the settings that Lab adds, which is that from outside."""
+        return self._inside(
+            node, *prefix, "sh", "-c", f"exec {AS_THE_SERVICE} {program} /{SETTINGS}")
 
     def outside(self, name, path):
         """Where the test finds a file of this machine."""

@@ -1,4 +1,4 @@
-"""Scripts may shorten long options. A prefix that was unique in the last release keeps its meaning."""
+"""Scripts may shorten long options. The prefixes of the last release keep their meaning."""
 
 import collections
 import re
