@@ -6,11 +6,13 @@ The connector is pg_recvlogical. Like Debezium, it creates its slot whenever tha
 import contextlib
 import json
 import re
+import signal
 import subprocess
+import threading
 
 import pytest
 
-from failover_slots_helpers import hand_over, kind, wait_for_words
+from failover_slots_helpers import hand_over, kind, lab_with, wait_for_words
 from lab import PATIENCE, POSTGRES_PROGRAMS, dsn
 from switchover import request_for, switch_over
 
@@ -239,3 +241,33 @@ def test_a_written_hot_standby_feedback_off_stays_and_the_name_is_blocked(lab):
         assert lab.sql(name, f"SHOW {FEEDBACK}") == [("off",)]
         assert name == old or lab.nodes[name].postmaster() == before[name]
     lab.patch_config({"postgresql": {"parameters": {FEEDBACK: None}}})
+
+
+@pytest.mark.long
+def test_a_replica_behind_another_one_gets_its_copy_and_a_replica_keeps_a_slot_of_its_own():
+    """PostgreSQL 16 and later decode on a standby, and 17 and later can copy other slots."""
+    position = "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'twin'"
+    with lab_with("18", DCS) as lab:
+        lab.wait_until_healthy()
+        above, below = lab.replicas()
+        lab.nodes[below].change_settings({"tags": {"replicatefrom": above}})
+        lab.signal_daemon(below, signal.SIGHUP)
+        lab.wait_for(lambda: lab.members()[below].get("upstream") == above, "the cascade")
+        with lab.probe(), contextlib.closing(lab.connect(below)) as session:
+            made = threading.Thread(target=session.cursor().execute, args=[
+                "SELECT pg_create_logical_replication_slot('twin', 'test_decoding')"])
+            made.start()
+            lab.wait_for(
+                lambda: lab.sql(None, "SELECT pg_log_standby_snapshot()") and not made.is_alive(),
+                "a slot on the replica")
+        before = lab.sql(below, position)
+        make_slot(lab, "twin")
+        lab.sql(None, "CREATE TABLE changes (id int)")
+        with connector(lab, "cdc"):
+            wait_for_copies(lab, "cdc")
+        assert lab.sql(below, position) == before
+        lab.sql(None, "SELECT pg_drop_replication_slot('twin')")
+        insert(lab, 1, 100)
+        switch_over(lab, below, until_accepted)
+        with connector(lab, "cdc"):
+            wait_for_changes(lab, "cdc", 100)
