@@ -644,7 +644,7 @@
       "The words after pgbatonctl that take that command back.")                                   \
     X("member_slots_ttl", "", SECONDS, member_slots_ttl_ms, "0..31536000", "30min", NULL, RELOAD,  \
       "The slot of a member that has vanished is kept this long, and so is an unknown slot "       \
-      "whose reader has left.")                                                                    \
+      "without a consumer, and the copy of an ordinary logical slot without one.")                 \
     X("slots", "", MAP, slots, "", NULL, "{archive: {type: physical}}", RELOAD,                    \
       "Every node has these slots, so that a reader or subscriber goes on at the next "            \
       "primary. There may be 256.")                                                                \

@@ -152,6 +152,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
     status->slots_idle = facts->slots_idle;
+    status->slots_consumed = facts->writable && facts->slots_consumed;
     status->slots_spare_feedback = facts->failover_slots != 0 && !facts->slots_need_feedback;
     status->failover_slots = facts->failover_slots;
     status->backups = facts->backups;

@@ -406,6 +406,7 @@ struct pg_facts {
     bool slots_unready; /* A failover to this standby would lose a logical slot. */
     /* All slots that this standby lacks, or that this primary has, are ordinary and unread. */
     bool slots_idle;
+    bool slots_consumed;      /* An ordinary logical slot of this primary has a reader. */
     bool slots_need_feedback; /* Slots that the settings do not name need hot_standby_feedback. */
     char lone_slot[PG_NAME_SIZE]; /* A logical slot that only this primary has; or "". */
     /* A checksum of the names of the logical slots outside the settings that this primary

@@ -289,6 +289,7 @@ struct ha_status {
     bool has_failover_slots;      /* The same. */
     uint64_t failover_slots;      /* The same. */
     bool slots_idle;              /* The same. */
+    bool slots_consumed;          /* The same. */
     bool slots_spare_feedback;    /* None of `failover_slots` needs hot_standby_feedback. */
     /* Of the primary: what each member, by its place in the member table, had on disk when
      * `position` was read; 0: not known. */

@@ -151,6 +151,7 @@
     X(LATER, BOOL, "slots.unready", slots_unready)                                        \
     X(LATER, BOOL, "stream_refused", stream_refused)                                      \
     X(LATER, BOOL, "slots.idle", slots_idle)                                              \
+    X(LATER, BOOL, "slots.consumed", slots_consumed)                                      \
     X(LATER, BOOL, "slots.spare_feedback", slots_spare_feedback)                          \
     X(LATER, TEXT, "slots.lone", lone_slot)                                               \
     X(LATER, UINT, "backups.looked", backups.looked_wall_ms)                              \
