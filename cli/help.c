@@ -218,8 +218,10 @@ static const struct help {
     {"recover",
      "The last resort when a majority of the nodes is lost for good, so that there is no quorum. "
      "Run it on the remaining node with the newest data, which `list` names. That node becomes the "
-     "primary. It refuses if it knows that another node has served since its own data ended.",
-     {"recover"},
+     "primary. It refuses if it knows that another node has served since its own data ended. "
+     "If no remaining node has a Raft store, or a machine is missing at the first start, the nodes "
+     "wait for their partners. Then run it with --new-cluster on one of them.",
+     {"recover", "recover --new-cluster"},
      "Commits that only the lost nodes had are lost. If those nodes still run, for example behind "
      "a broken network, there may be two primaries. Make sure that they are off."},
     {"remove",

@@ -999,8 +999,8 @@ void conf_check_new(const struct conf *conf, struct tree *tree, struct problems 
     if (conf->raft.partner_addrs.count == 0 && conf->raft.self_addr.host[0] != '\0') {
         problem_warning(
             problems, tree_get(conf->root, "raft.self_addr"),
-            "there is no raft.partner_addrs, so this node makes a cluster of its own; list the "
-            "other nodes if it is to be one of several");
+            "there is no raft.partner_addrs, so with empty disks this node makes a cluster of its "
+            "own; list the other nodes if it is to be one of several");
     }
     check_first_settings(conf, tree, problems);
 }

@@ -180,9 +180,9 @@
       "The raft.self_addr of every other node. It is read until the node has joined; from then "   \
       "on the cluster's own list counts.")                                                         \
     X("raft.wait_for_partners", "RAFT_WAIT_FOR_PARTNERS", BOOL, raft.wait_for_partners, "",        \
-      "false", NULL, RESTART,                                                                      \
-      "A new cluster begins only with all nodes of raft.partner_addrs, and not with a majority. "  \
-      "So nodes that have lost their disks begin no second one.")                                  \
+      "true", NULL, RESTART,                                                                       \
+      "Nodes without a Raft store begin a cluster only with all partners. With false a majority "  \
+      "is enough, so nodes that have lost their disks may begin a second one.")                    \
     X("raft.moved_addrs", "", MAP, raft.moved_addrs, "", NULL,                                     \
       "{\"10.0.0.2:2222\": \"10.9.0.2:2222\"}", RESTART,                                           \
       "The present addresses of nodes whose raft.self_addr is an address that they had before.")   \

@@ -119,8 +119,8 @@ raft:
   #bind_addr: 0.0.0.0:2222
   # The raft.self_addr of every other node. It is read until the node has joined; from then on the cluster's own list counts. (default port 2222; restart)
   partner_addrs: ["10.0.0.2:2222", "10.0.0.3:2222"]
-  # A new cluster begins only with all nodes of raft.partner_addrs, and not with a majority. So nodes that have lost their disks begin no second one. (default false; restart)
-  #wait_for_partners: false
+  # Nodes without a Raft store begin a cluster only with all partners. With false a majority is enough, so nodes that have lost their disks may begin a second one. (default true; restart)
+  #wait_for_partners: true
   # The present addresses of nodes whose raft.self_addr is an address that they had before. (restart)
   #moved_addrs: {"10.0.0.2:2222": "10.9.0.2:2222"}
   # The directory of the replicated log. (default .; restart)

@@ -102,6 +102,13 @@ struct daemon {
     uint64_t carrier_due_ms;             /* vip_carrier_uv.c asks for no switchover before this. */
     uint64_t carrier_epoch;              /* The epoch that it has asked to end; 0: none. */
 
+    struct formation {           /* See formation_uv.h. */
+        bool adopts;             /* As in struct raft_settings. */
+        uint64_t recorded_index; /* The membership that the data directory is to name. */
+        uint64_t awaited;        /* The id of the partner that this node waits for; 0: none. */
+        uint64_t tell_ms;        /* When the log names it. */
+    } formation;
+
     struct alone_note { /* See alone_uv.c. */
         uv_work_t work;
         bool is_writing; /* The worker thread has `status` and `err`. */

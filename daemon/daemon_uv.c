@@ -25,6 +25,7 @@
 #include "daemon/certificates.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
+#include "daemon/formation_uv.h"
 #include "daemon/hold_logins_uv.h"
 #include "daemon/limit_sys.h"
 #include "daemon/memory_sys.h"
@@ -236,13 +237,17 @@ static void on_child_signal(uv_signal_t *handle, int number)
 
 /* `waiting` becomes one of those that need a restart; "" if none does. */
 static void report_changes(
-    const struct conf *old, const struct conf *fresh, char waiting[HA_SETTING_SIZE])
+    const struct daemon *daemon, const struct conf *fresh, char waiting[HA_SETTING_SIZE])
 {
     struct conf_change changes[32];
-    const size_t count = conf_diff(old, fresh, changes, ARRAY_SIZE(changes));
+    const size_t count = conf_diff(&daemon->conf.conf, fresh, changes, ARRAY_SIZE(changes));
 
     waiting[0] = '\0';
     for (size_t i = 0; i < count; i++) {
+        if (text_equal(changes[i].path, "raft.partner_addrs") &&
+            formation_knows_partners(daemon, fresh)) {
+            continue;
+        }
         if (changes[i].needs_restart) {
             text_copy_cut(waiting, HA_SETTING_SIZE, changes[i].path);
         } else {
@@ -270,7 +275,7 @@ static bool load_again(
     }
     daemon_report_problems(problems, true);
     reload_note_mistakes(daemon, problems);
-    report_changes(running, &fresh->conf, waiting);
+    report_changes(daemon, &fresh->conf, waiting);
     problems_init(problems);
     conf_keep_running(&fresh->conf, &fresh->tree, running, daemon->conf_path, problems);
     if (problems->error_count == 0) {

@@ -68,6 +68,7 @@ void settings_raft(const struct daemon *daemon, struct raft_settings *settings)
     settings->new_cluster_id = clock_random_u64() | 1;
     settings->joins_only = daemon->joins_only;
     settings->seeds_awaited_until_ms = daemon->seeds_awaited_until_ms;
+    settings->adopts = daemon->formation.adopts;
 }
 
 static void write_tags(const struct conf_tags *tags, char *json, size_t size)

@@ -161,6 +161,9 @@ ROW(MEMBERS_MISSING, CHECK_CLUSTER, WARNING, 0,
     "the settings name {nodes} nodes, and the cluster has {members} members",
     "if a node is yet to join, start its daemon; if one was removed for good, run "
     CTL("settings set raft.partner_addrs='{other_members}'") " here")
+ROW(PARTNERS_UNLISTED, CHECK_CLUSTER, WARNING, 0,
+    "the settings name no partners, so this node would begin a second cluster if it lost its disk",
+    "run " CTL("settings set raft.partner_addrs='{other_members}'") " here")
 ROW(VOTES_GIVEN_UP, CHECK_CLUSTER, WARNING, 0,
     "the cluster has only {votes} of the 3 votes that a failover needs",
     "start the daemons that are stopped, and they get their votes back")

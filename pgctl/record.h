@@ -13,6 +13,9 @@
 #define RECORD_TEXT_SIZE 512
 #define RECORD_FILE_NAME "pgbaton.record"
 
+/* See format/members.h. With this beginning it counts as a file of the daemon everywhere. */
+#define RECORD_MEMBERS_FILE_NAME RECORD_FILE_NAME ".members"
+
 void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE]);
 
 /* The status is CORRUPT if the checksum is wrong, and INVALID if the text is not a record. */

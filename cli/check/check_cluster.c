@@ -459,11 +459,14 @@ static void check_size(
     struct text text;
     bool has_command;
 
+    text_init(&text, partners, sizeof partners);
+    has_command = member_find(cluster, own) != NULL && add_partners(&text, members, count, own);
+    if (wanted == 1 && size > 1 && has_command) {
+        check_find(check, "members", "", FINDING_PARTNERS_UNLISTED, partners);
+    }
     if (size >= wanted) {
         return;
     }
-    text_init(&text, partners, sizeof partners);
-    has_command = member_find(cluster, own) != NULL && add_partners(&text, members, count, own);
     finding_make(
         &one, FINDING_MEMBERS_MISSING, finding_number(wanted), finding_number(size), partners);
     if (!has_command) { /* Somebody would run a command with half of the list. */

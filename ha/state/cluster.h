@@ -279,6 +279,7 @@ struct command {
     bool unpaused;              /* REQUEST_SET: the node that was asked knew of no pause then. */
     bool is_patient;            /* REQUEST_SET: its caller has any time. This is not sent. */
     bool may_discard;           /* RECOVERED: newer data may be given up. It is not stored. */
+    bool is_new_cluster;        /* RECOVERED: an empty node is to form one. It is not stored. */
     bool standby;               /* GRANT, HANDOVER: nothing becomes writable under it. */
     uint64_t system_identifier; /* GRANT, SERVING: the cluster takes it if it has none. */
     uint64_t wall_ms;

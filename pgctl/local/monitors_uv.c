@@ -15,6 +15,7 @@
 #include "pgctl/local/monitor/drift/edits_uv.h"
 #include "pgctl/local/monitor/drift/extensions_uv.h"
 #include "pgctl/local/monitor/drift/locales_uv.h"
+#include "pgctl/local/monitor/drift/members_uv.h"
 #include "pgctl/local/monitor/drift/minor_update_uv.h"
 #include "pgctl/local/monitor/drift/patroni_dynamic_uv.h"
 #include "pgctl/local/monitor/drift/rights_uv.h"
@@ -131,6 +132,7 @@ static const struct monitor table[] = {
     {.moment = MONITOR_EACH_TICK, .run = passwords_tick, .forget = passwords_forget,
      .every_ms = LOCAL_TICK_MS},
     {.moment = MONITOR_EACH_TICK, .run = file_copy_tick, .every_ms = LOCAL_TICK_MS},
+    {.moment = MONITOR_EACH_TICK, .run = members_tick, .forget = members_forget, .waits = BUSY},
     {.moment = MONITOR_EACH_TICK, .run = probe_tick, .forget = probe_forget},
     {.moment = MONITOR_EACH_TICK, .run = restore_tick},
     {.moment = MONITOR_EACH_TICK, .run = crash_tick, .every_ms = CRASH_EVERY_MS},
