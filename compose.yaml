@@ -31,7 +31,6 @@ services:
       PGBATON_NAME: n1
       PGBATON_RAFT_SELF_ADDR: n1:2222
       PGBATON_RAFT_PARTNER_ADDRS: n2:2222,n3:2222
-      PGBATON_RAFT_WAIT_FOR_PARTNERS: "true"
       PGBATON_RESTAPI_CONNECT_ADDRESS: n1:8008
       PGBATON_POSTGRESQL_CONNECT_ADDRESS: n1:5432
     volumes: ["n1:/var/lib/postgresql", "passwords:/passwords"]
@@ -44,7 +43,6 @@ services:
       PGBATON_NAME: n2
       PGBATON_RAFT_SELF_ADDR: n2:2222
       PGBATON_RAFT_PARTNER_ADDRS: n1:2222,n3:2222
-      PGBATON_RAFT_WAIT_FOR_PARTNERS: "true"
       PGBATON_RESTAPI_CONNECT_ADDRESS: n2:8008
       PGBATON_POSTGRESQL_CONNECT_ADDRESS: n2:5432
     volumes: ["n2:/var/lib/postgresql", "passwords:/passwords"]
@@ -57,7 +55,6 @@ services:
       PGBATON_NAME: n3
       PGBATON_RAFT_SELF_ADDR: n3:2222
       PGBATON_RAFT_PARTNER_ADDRS: n1:2222,n2:2222
-      PGBATON_RAFT_WAIT_FOR_PARTNERS: "true"
       PGBATON_RESTAPI_CONNECT_ADDRESS: n3:8008
       PGBATON_POSTGRESQL_CONNECT_ADDRESS: n3:5432
     volumes: ["n3:/var/lib/postgresql", "passwords:/passwords"]

@@ -203,13 +203,14 @@ void call_member_delete(struct exchange *exchange)
 void call_recover(struct exchange *exchange)
 {
     struct request_refusal refusal;
-    bool may_discard;
+    struct request_recover recover;
 
-    if (!request_recover_read(exchange->body, &may_discard, &refusal)) {
+    if (!request_recover_read(exchange->body, &recover, &refusal)) {
         answer_refusal(exchange, &refusal);
         return;
     }
-    begin_era(exchange, CLUSTER_REQUEST_NONE, may_discard);
+    exchange->action->command.is_new_cluster = recover.new_cluster;
+    begin_era(exchange, CLUSTER_REQUEST_NONE, recover.discard_newer_data);
 }
 
 /* What this node does to its own PostgreSQL. */

@@ -74,10 +74,12 @@ static bool read_flag(
 }
 
 bool request_recover_read(
-    const struct node *body, bool *discard_newer_data, struct request_refusal *refusal)
+    const struct node *body, struct request_recover *recover, struct request_refusal *refusal)
 {
-    *discard_newer_data = false;
-    return body == NULL || read_flag(body, "discard_newer_data", discard_newer_data, refusal);
+    *recover = (struct request_recover){.new_cluster = false};
+    return body == NULL ||
+           (read_flag(body, "discard_newer_data", &recover->discard_newer_data, refusal) &&
+            read_flag(body, "new_cluster", &recover->new_cluster, refusal));
 }
 
 bool request_reload_read(
@@ -104,7 +106,7 @@ bool request_change_read(
         .site = field_text(body, "site"),
     };
     if (!read_flag(body, "without_quorum", &change->without_quorum, refusal) ||
-        !request_recover_read(body, &change->discard_newer_data, refusal)) {
+        !read_flag(body, "discard_newer_data", &change->discard_newer_data, refusal)) {
         return false;
     }
     if (!read_flag(body, "prewarm", &change->prewarm, refusal)) {

@@ -36,9 +36,14 @@ bool request_change_read(
     const struct node *body, enum cluster_request_kind kind, struct request_change *change,
     struct request_refusal *refusal);
 
+struct request_recover {
+    bool discard_newer_data;
+    bool new_cluster; /* A node without a Raft store is to stop waiting for its partners. */
+};
+
 /* `body` is NULL if the caller sent none. */
 bool request_recover_read(
-    const struct node *body, bool *discard_newer_data, struct request_refusal *refusal);
+    const struct node *body, struct request_recover *recover, struct request_refusal *refusal);
 
 /* `body` is NULL if the caller sent none. */
 bool request_restart_read(

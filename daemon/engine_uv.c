@@ -5,14 +5,10 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
-#include "base/file_sys.h"
 #include "base/log.h"
-#include "base/text.h"
-#include "base/time.h"
-#include "conf/history_file.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/formation_uv.h"
 #include "daemon/memory_sys.h"
-#include "pgctl/datadir/files_sys.h"
 
 #define SNAPSHOT_ENTRIES 256
 
@@ -66,36 +62,6 @@ void daemon_feed(struct daemon *daemon, struct ha_event event)
     engine_feed(daemon->engine, daemon_time(), event);
 }
 
-#define PARTNERS_AWAITED_MS 60000
-
-static bool store_has(const struct daemon *daemon, const char *name)
-{
-    char path[sizeof daemon->data_dir + 32];
-
-    text_print(path, sizeof path, "%s/%s", daemon->data_dir, name);
-    return file_exists(path);
-}
-
-/* If the data have served in a cluster, a silent partner may still have its store. Without the key
- * that wait ends, because the partner may be lost for good. `remove` and `upgrade` empty the stores
- * on purpose, and each leaves a file. */
-static void limit_forming(struct daemon *daemon)
-{
-    const struct conf *conf = &daemon->conf.conf;
-    const struct pg_record record =
-        conf->witness ? (struct pg_record){0} : files_peek_record(conf->postgresql.data_dir);
-
-    daemon->joins_only = record.left_behind;
-    if (store_has(daemon, "data.mdb.removed") || store_has(daemon, HISTORY_FILE_NAME)) {
-        return;
-    }
-    if (conf->raft.wait_for_partners) {
-        daemon->seeds_awaited_until_ms = TIME_NEVER;
-    } else if (record.marker_epoch != 0) {
-        daemon->seeds_awaited_until_ms = clock_boot_ms() + PARTNERS_AWAITED_MS;
-    }
-}
-
 enum status daemon_open_engine(struct daemon *daemon, struct err *err)
 {
     struct raft_settings raft;
@@ -107,11 +73,13 @@ enum status daemon_open_engine(struct daemon *daemon, struct err *err)
         status = settings_take_first(daemon, &image->loaded, err);
     }
     if (status == STATUS_OK) {
+        status = formation_open(daemon, &image->loaded, err);
+    }
+    if (status == STATUS_OK) {
         void *memory = malloc(engine_size());
 
         ASSERT(memory != NULL);
         memory_keep_sparse(memory, engine_size());
-        limit_forming(daemon);
         settings_raft(daemon, &raft);
         settings_ha(daemon, &ha);
         ha.was_alone = alone_was_lately(daemon);

@@ -11,10 +11,12 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/log_sys.h"
+#include "base/name.h"
 #include "base/text.h"
 #include "conf/hba.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
+#include "daemon/formation_uv.h"
 #include "daemon/hold_logins_uv.h"
 #include "daemon/vip_tickle_uv.h"
 #include "ha/request.h"
@@ -229,7 +231,8 @@ static bool go_on_alone(struct daemon *daemon, const struct command *command)
         (void)snprintf(
             text, sizeof text, "%s",
             raft_is_voter(raft) ? "this node needs no other one for a majority"
-                                : "this node is no member of a cluster");
+                                : "this node is no member of a cluster; `" CTL_NAME
+                                  " list` says how to continue");
         break;
     case RAFT_PROPOSAL_NONE:
     case RAFT_PROPOSAL_NOT_LEADER:
@@ -247,6 +250,10 @@ static bool on_ask(void *owner, const struct command *command)
 
     if (daemon->closing) {
         return false;
+    }
+    if (command->kind == COMMAND_RECOVERED && command->is_new_cluster) {
+        formation_force(daemon, command);
+        return true;
     }
     if (command->kind == COMMAND_RECOVERED && !go_on_alone(daemon, command)) {
         return true;

@@ -60,9 +60,9 @@ void notes_raft(void *owner, const struct raft_note *note)
     raft_describe_note(&text, note);
     log_write(is_news(note->kind) ? LOG_INFO : LOG_DEBUG, "raft: %s", line);
     if (note->kind == RAFT_NOTE_FORMED && note->b <= daemon->partner_count) {
-        log_warning("a new cluster begins without some nodes of raft.partner_addrs. That is usual "
-                    "at the first start. If such a node has the data of an earlier cluster, stop "
-                    "this one, and see \"Replace a lost machine\" in the manual");
+        log_warning(
+            "a new cluster begins without some of its partners. If such a node has the data of an "
+            "earlier cluster, stop this one, and see \"Two clusters have formed\" in recover.md");
     }
 }
 

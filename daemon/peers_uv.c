@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
+#include "daemon/formation_uv.h"
 #include "daemon/vip_tickle_uv.h"
 
 static void on_received(
@@ -160,8 +161,7 @@ static void tell_retired(struct daemon *daemon)
         log_error(
             "cluster \"%s\" went on without this node, because its majority was lost (%s recover); "
             "so this node takes no part any more. Its data stay as they are. If it is to join "
-            "again, stop it, save what you need, empty \"%s\" and start it. Do this with one node "
-            "after the other",
+            "again, stop it, save what you need, empty \"%s\" and start it",
             daemon->conf.conf.scope, CTL_NAME, daemon->data_dir);
     }
 }
@@ -208,6 +208,7 @@ void peers_raft_stepped(void *owner)
     tell_rivals(daemon);
     tell_left_out(daemon);
     tell_retired(daemon);
+    formation_watch(daemon);
 }
 
 static void list_moves(const struct daemon *daemon, struct moves *moves)

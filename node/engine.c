@@ -183,6 +183,17 @@ enum raft_proposal_result engine_recover(
     return result.proposal;
 }
 
+enum raft_proposal_result engine_form(struct engine *engine, struct engine_time time)
+{
+    struct driver_result result = {.proposal = RAFT_PROPOSAL_NONE};
+
+    if (begin(engine, time)) {
+        engine_feed_raft(engine, (struct raft_event){.kind = RAFT_EVENT_FORM}, &result);
+        finish(engine);
+    }
+    return result.proposal;
+}
+
 void engine_feed(struct engine *engine, struct engine_time time, struct ha_event event)
 {
     ASSERT(event.kind != HA_EVENT_RAFT && event.kind != HA_EVENT_MESSAGE);

@@ -152,6 +152,9 @@ enum raft_proposal_result engine_recover(
     struct engine *engine, struct engine_time time, const struct command *command,
     const struct ha_era *era);
 
+/* A person has said that a new cluster is to begin without the missing nodes: RAFT_EVENT_FORM. */
+enum raft_proposal_result engine_form(struct engine *engine, struct engine_time time);
+
 /* An event from PostgreSQL, a user or the settings. The engine makes the events MESSAGE and RAFT
  * itself. It also makes DYNAMIC when the configuration changes. The caller hands DYNAMIC in if new
  * settings give the same configuration another effect. */

@@ -5,6 +5,11 @@
  * are a majority of the list and all empty, and if each of them, too, sees no smaller one. The
  * others join by answering the vote that follows. Nobody forms one while two of the nodes have the
  * same claim: one of them has the settings of the other.
+ *
+ * A node that waits for all of its list counts for nobody before it sees them. Two things end that
+ * wait early: a person's word, and a running primary that is to be adopted. That node then forms
+ * the cluster with all empty nodes that it sees. They join by the same vote, so none is in two
+ * clusters.
  */
 #include <string.h>
 
@@ -13,14 +18,51 @@
 #include "base/time.h"
 #include "raft/raft_impl.h"
 
+static bool is_seen_empty(const struct raft *raft, const struct peer *peer)
+{
+    return peer->empty && raft_peer_is_fresh(raft, peer);
+}
+
+const char *raft_answering_store(const struct raft *raft)
+{
+    for (uint32_t i = 0; i < raft->peer_count; i++) {
+        if (!raft->peers[i].empty && raft_peer_is_fresh(raft, &raft->peers[i])) {
+            return raft->peers[i].address;
+        }
+    }
+    return "";
+}
+
+const char *raft_missing_partner(const struct raft *raft)
+{
+    if (raft->config.count == 0 &&
+        (!raft_is_empty(raft) || raft_answering_store(raft)[0] != '\0')) {
+        return ""; /* It is joining a cluster. */
+    }
+    for (uint32_t i = 0; i < raft->peer_count; i++) {
+        const struct peer *peer = &raft->peers[i];
+        const bool is_there = raft->config.count == 0
+                                  ? raft_peer_is_fresh(raft, peer)
+                                  : raft_config_find(&raft->config, peer->id) != NULL;
+
+        if (peer->seed && !is_there) {
+            return peer->address;
+        }
+    }
+    return "";
+}
+
+static bool waits_for_all(const struct raft *raft)
+{
+    return raft->now_ms < raft->settings.seeds_awaited_until_ms;
+}
+
 bool raft_may_form(const struct raft *raft)
 {
-    const bool waits = raft->now_ms < raft->settings.seeds_awaited_until_ms;
-
-    for (uint32_t i = 0; i < raft->peer_count && waits; i++) {
+    for (uint32_t i = 0; i < raft->peer_count && waits_for_all(raft); i++) {
         const struct peer *peer = &raft->peers[i];
 
-        if (peer->seed && !(peer->empty && raft_peer_is_fresh(raft, peer))) {
+        if (peer->seed && !is_seen_empty(raft, peer)) {
             return false;
         }
     }
@@ -52,13 +94,15 @@ static bool would_follow(const struct raft *raft, const struct peer *peer)
     return true;
 }
 
-/* A reachable node that holds something, or an empty listed one that should form instead of us. */
+/* A reachable node that holds something, or an empty listed one that should form instead of us. Or
+ * one that we wait for, and that waits itself: its list may be longer than ours. */
 static bool is_obstacle(const struct raft *raft, const struct peer *peer)
 {
     if (!raft_peer_is_fresh(raft, peer)) {
         return false;
     }
-    return !peer->empty || (peer->seed && peer->id < raft->self && lists(peer, raft->self));
+    return !peer->empty ||
+           (peer->seed && (lists(peer, raft->self) ? peer->id < raft->self : waits_for_all(raft)));
 }
 
 static bool share_claim(
@@ -112,7 +156,7 @@ static void add_member(
     config->count++;
 }
 
-static void form(struct raft *raft)
+static void form(struct raft *raft, bool (*takes_part)(const struct raft *, const struct peer *))
 {
     struct raft_config config = {.term = 1, .index = 1};
     uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
@@ -124,7 +168,7 @@ static void form(struct raft *raft)
     for (uint32_t i = 0; i < raft->peer_count && config.count < RAFT_MEMBERS_MAX; i++) {
         const struct peer *peer = &raft->peers[i];
 
-        if (would_follow(raft, peer)) {
+        if (takes_part(raft, peer)) {
             add_member(&config, peer->id, peer->incarnation, peer->address);
         }
     }
@@ -155,8 +199,44 @@ static void try_to_form(struct raft *raft)
         raft->form_ms = time_add(raft->now_ms, RAFT_FORM_WAIT_MS);
     }
     if (willing == listed || raft->now_ms >= raft->form_ms) {
-        form(raft);
+        form(raft, would_follow);
     }
+}
+
+static bool is_in_the_way(const struct raft *raft)
+{
+    struct raft_rivals rivals;
+
+    return raft_answering_store(raft)[0] != '\0' || raft_find_rivals(raft, &rivals);
+}
+
+/* It waits longer than try_to_form() does, so that it never competes with such a formation. */
+static void try_to_adopt(struct raft *raft)
+{
+    uint32_t seen = 1;
+
+    for (uint32_t i = 0; i < raft->peer_count; i++) {
+        seen += raft->peers[i].seed && is_seen_empty(raft, &raft->peers[i]);
+    }
+    if (is_in_the_way(raft) || seen < quorum_size(raft->settings.seed_count + 1)) {
+        raft->adopt_ms = 0;
+    } else if (raft->adopt_ms == 0) {
+        raft->adopt_ms = time_add(raft->now_ms, 2 * (uint64_t)RAFT_FORM_WAIT_MS);
+    } else if (raft->now_ms >= raft->adopt_ms) {
+        form(raft, is_seen_empty);
+    }
+}
+
+enum raft_proposal_result raft_formation_force(struct raft *raft)
+{
+    if (!raft_is_empty(raft)) {
+        return RAFT_PROPOSAL_INVALID;
+    }
+    if (raft->now_ms < time_add(raft->start_ms, RAFT_FRESH_MS) || is_in_the_way(raft)) {
+        return RAFT_PROPOSAL_BUSY;
+    }
+    form(raft, is_seen_empty);
+    return RAFT_PROPOSAL_TAKEN;
 }
 
 /* --- Stores that lead nowhere --- */
@@ -288,6 +368,9 @@ void raft_formation_tick(struct raft *raft)
         try_to_form(raft);
     } else {
         raft->form_ms = 0;
+    }
+    if (raft_is_empty(raft) && raft->settings.adopts) {
+        try_to_adopt(raft); /* An empty node says HELLO so often that this needs no timer. */
     }
     check_future(raft);
 }

@@ -393,13 +393,3 @@ uint32_t raft_strangers(const struct raft *raft, struct raft_stranger *strangers
     }
     return count;
 }
-
-const char *raft_missing_partner(const struct raft *raft)
-{
-    for (uint32_t i = 0; i < raft->peer_count; i++) {
-        if (raft->peers[i].seed && raft_config_find(&raft->config, raft->peers[i].id) == NULL) {
-            return raft->peers[i].address;
-        }
-    }
-    return "";
-}

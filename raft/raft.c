@@ -93,7 +93,7 @@ struct raft *raft_init(
     memset(raft, 0, offsetof(struct raft, messages));
     raft->settings = *settings;
     raft->self = raft_id(settings->self_address);
-    raft->now_ms = now_ms;
+    raft->now_ms = raft->start_ms = now_ms;
     prng_init(&raft->prng, settings->random_seed);
     load(raft, loaded);
 
@@ -609,6 +609,9 @@ static void handle(struct raft *raft, const struct raft_event *event)
         return;
     case RAFT_EVENT_RECOVER:
         update->proposal = raft_recover(raft, event);
+        return;
+    case RAFT_EVENT_FORM:
+        update->proposal = raft_formation_force(raft);
         return;
     case RAFT_EVENT_KINDS:
         break;

@@ -200,6 +200,10 @@ enum raft_event_kind {
      * BUSY: a voter answers that is not kept. INVALID: this node is no member, or the only one.
      * `data`, if there is any, becomes the first entry of the new cluster. */
     RAFT_EVENT_RECOVER,
+    /* A person has said that the missing nodes are lost, or have never run. This empty node forms a
+     * cluster with the empty nodes that it hears. BUSY: it has just started, or it hears a node
+     * with a store, or two with the same claim. INVALID: it is not empty. */
+    RAFT_EVENT_FORM,
     RAFT_EVENT_KINDS,
 };
 
@@ -336,6 +340,7 @@ struct raft_settings {
     bool joins_only;         /* An empty node takes no part in forming a cluster. */
     /* The same until this time, unless it hears that all seeds are empty too. */
     uint64_t seeds_awaited_until_ms;
+    bool adopts; /* It forms a cluster with a majority of the list, even if those nodes wait. */
     uint64_t claims[RAFT_CLAIMS]; /* 0: none. */
 };
 
@@ -456,8 +461,12 @@ struct raft_stranger {
 };
 uint32_t raft_strangers(const struct raft *raft, struct raft_stranger *strangers, uint32_t max);
 
-/* The address of a listed node that is not in the newest membership; "": all listed nodes are. */
+/* The address of a listed node that is not in the newest membership; "": all listed nodes are. An
+ * empty node names one that it does not hear, unless it hears a node with a store. */
 const char *raft_missing_partner(const struct raft *raft);
+
+/* The address of a node that is heard and is not empty; "": there is none. */
+const char *raft_answering_store(const struct raft *raft);
 
 /* The address of a listed node that is heard and belongs to another cluster, which is no earlier or
  * later one of ours: neither of the two ever gives way. "": there is none. */

@@ -163,6 +163,8 @@ struct raft {
     uint64_t ahead_ms;    /* When a node with a longer log first answered; 0: not yet. */
     uint64_t hello_ms;    /* When to check which nodes need a HELLO. */
     uint64_t form_ms;     /* When to form a cluster without the missing nodes; 0: not ready. */
+    uint64_t adopt_ms;    /* When to do so with nodes that wait for them; 0: not ready. */
+    uint64_t start_ms;
     uint64_t left_out_ms; /* When a node last said that we are no member; 0: never. */
     uint64_t kept_ms;     /* When the cluster that went on last said that we are one; 0: never. */
     uint64_t dead_ms;     /* When to start over, as this store cannot become useful; 0: it can. */
@@ -331,6 +333,7 @@ bool raft_recover_is_over(const struct raft *raft, uint64_t cluster_id);
 
 /* Whether an empty node may take part in forming a cluster. */
 bool raft_may_form(const struct raft *raft);
+enum raft_proposal_result raft_formation_force(struct raft *raft); /* RAFT_EVENT_FORM */
 void raft_formation_tick(struct raft *raft);
 uint64_t raft_formation_wake_ms(const struct raft *raft);
 /* No node votes in two clusters. So if one cluster has decided something, another one that has

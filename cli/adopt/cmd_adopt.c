@@ -224,7 +224,8 @@ static enum status write_new(struct adoption *job, const struct node *shared, st
         return err->status;
     }
     keep_history(job);
-    return STATUS_OK;
+    /* An adoption that was undone has left its list. */
+    return this_node_forget_members(node_text(tree_get(job->made, "postgresql.data_dir")), err);
 }
 
 /* PostgreSQL's own program reads the parameters. The daemon leaves out what it refuses. */

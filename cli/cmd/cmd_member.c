@@ -2,7 +2,6 @@
  * The members of Raft: which nodes have a vote, and how a node comes and goes.
  */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/name.h"
@@ -16,10 +15,10 @@
 #include "cli/prompt_sys.h"
 #include "cli/provision/invite.h"
 #include "cli/provision/member_addresses.h"
+#include "cli/provision/member_partners.h"
 #include "cli/select.h"
 #include "conf/tree_json.h"
 #include "conf/tree_yaml.h"
-#include "raft/raft.h"
 
 #define ROWS_MAX      32
 #define QUESTION_SIZE 256
@@ -169,45 +168,26 @@ static enum status check_address(
     return STATUS_OK;
 }
 
-/* GET /state names a member by a hash of its Raft address. */
-static const struct node *find_by_address(const struct node *state, const char *address)
+/* If no node answers, the settings of this one have to do. `members` is from before the change, so
+ * it may have the machine that is replaced. */
+static void find_partners(struct ctl *ctl, const struct node *members, struct plan_node *node)
 {
-    for (const struct node *at = member_first(state, "members"); at != NULL; at = at->next) {
-        if (member_flag(at, "in_raft") &&
-            strtoull(member_field(at, "node"), NULL, 16) == raft_id(address)) {
-            return at;
-        }
-    }
-    return NULL;
-}
-
-/* If no node answers, the settings of this one have to do. The one that answers may not have heard
- * yet that `member replace` has removed the old machine. */
-static void find_partners(struct ctl *ctl, struct plan_node *node)
-{
+    struct node *others = members == NULL ? NULL : tree_list(&ctl->tree);
     struct node *state = NULL;
-    struct node *members = tree_list(&ctl->tree);
-    const char *own;
     struct err err;
 
-    if (ctl_get(ctl, "/state", &state, NULL, &err) != STATUS_OK) {
+    if (others == NULL) {
+        node->peers = ctl_get(ctl, "/state", &state, NULL, &err) == STATUS_OK
+                          ? tree_get(state, "raft.peers")
+                          : NULL;
         return;
     }
-    node->peers = tree_get(state, "raft.peers");
-    own = member_field(tree_child(state, "raft"), "address");
-    if (members == NULL || node->peers == NULL || find_by_address(state, own) == NULL) {
-        return;
-    }
-    tree_append(members, tree_string(&ctl->tree, own));
-    for (const struct node *at = node->peers->first; at != NULL; at = at->next) {
-        const char *address = member_field(at, "address");
-        const struct node *member = find_by_address(state, address);
-
-        if (member != NULL && !text_equal(member_field(member, "name"), node->name)) {
-            tree_append(members, tree_string(&ctl->tree, address));
+    for (const struct node *at = members->first; at != NULL; at = at->next) {
+        if (!text_equal(at->key, node->name)) {
+            tree_append(others, tree_string(&ctl->tree, node_text(at)));
         }
     }
-    node->members = members;
+    node->members = others;
 }
 
 /* invite() fails if the configuration cannot be read. */
@@ -230,12 +210,12 @@ static void tell_of_pgbouncer(
 
 /* The clone of the new node needs its lines in pg_hba, so they come first. */
 static int admit(
-    struct ctl *ctl, const struct node *cluster, struct plan_node *node,
+    struct ctl *ctl, const struct node *cluster, const struct node *members, struct plan_node *node,
     const struct plan_node *old, struct meeting *meeting)
 {
     struct err err;
 
-    find_partners(ctl, node);
+    find_partners(ctl, members, node);
     if (is_made(cluster) &&
         (member_addresses_let_in(ctl, node, old, &err) != STATUS_OK ||
          member_addresses_change_proxy(ctl, cluster, node, false, &err) != STATUS_OK)) {
@@ -244,7 +224,11 @@ static int admit(
     if (is_made(cluster)) {
         tell_of_pgbouncer(ctl, cluster, node);
     }
-    return invite(ctl, meeting, node, 1, false);
+    if (invite(ctl, meeting, node, 1, false) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    member_partners_update(ctl, members, node, old == NULL ? NULL : old->name);
+    return CTL_OK;
 }
 
 static int add_member(
@@ -280,7 +264,7 @@ static int add_member(
         invite_check(ctl, &node, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return admit(ctl, cluster, &node, NULL, meeting);
+    return admit(ctl, cluster, member_partners_ask(ctl), &node, NULL, meeting);
 }
 
 /* "n2", or "n2=10.0.0.9" if the new machine has another address. */
@@ -331,6 +315,7 @@ static int replace_member(
     char name[CONF_NAME_MAX];
     const struct node *cluster = find_members(ctl);
     const struct node *member;
+    const struct node *members;
     struct plan_node node;
     struct err err;
 
@@ -361,12 +346,13 @@ static int replace_member(
         invite_check(ctl, &node, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
+    members = member_partners_ask(ctl);
     /* With the same address the new machine takes the place and the vote of the old one. */
     if (!text_equal(plan_host(&old), plan_host(&node)) &&
         ((!force && !is_confirmed(member)) || remove_member(ctl, member) != CTL_OK)) {
         return CTL_FAILED;
     }
-    return admit(ctl, cluster, &node, &old, meeting);
+    return admit(ctl, cluster, members, &node, &old, meeting);
 }
 
 /* Asks only the first node, which is the leader if there is one, and gives it little time. */
@@ -408,6 +394,7 @@ static void tell_of_left_pgbouncer(struct ctl *ctl, const char *name)
 
 static int dismiss(struct ctl *ctl, const struct node *cluster, const struct node *member)
 {
+    const struct node *members = member_partners_ask(ctl);
     const int status = remove_member(ctl, member);
     struct plan_node node = {.witness = false};
     struct err err;
@@ -418,6 +405,7 @@ static int dismiss(struct ctl *ctl, const struct node *cluster, const struct nod
         (void)printf("Warning: %s. Do that by hand.\n", err.text);
     }
     if (status == CTL_OK) {
+        member_partners_update(ctl, members, NULL, node.name);
         tell_of_left_pgbouncer(ctl, node.name);
     }
     return status;

@@ -1,5 +1,6 @@
 /*
- * The majority is lost for good: one node goes on alone.
+ * The majority is lost for good: one node goes on alone. Or no node that is left has a Raft store,
+ * and they begin a new cluster without their missing partners.
  */
 #include <stdio.h>
 
@@ -10,9 +11,12 @@
 #include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
+#include "cli/prompt_sys.h"
 
 #define LOOK_MS   250
 #define LOOKS_MAX 60 /* The old lease may have to run out first. */
+
+#define FIRST_PRIMARY_MS 60000 /* initdb or a crash recovery may come first. */
 
 /* The primary will let no client commit, although all seems to be well. */
 static void warn_of_strict_mode(const struct node *config)
@@ -93,7 +97,7 @@ static int make_primary(struct ctl *ctl, const char *name)
     }
     (void)printf(
         "%s is the %s. For new nodes use \"%s member add\". An old one that was off takes "
-        "no part before its raft.data_dir is emptied. Empty one after the other.\n",
+        "no part before its raft.data_dir is emptied.\n",
         name, leads, CTL_NAME);
     return CTL_OK;
 }
@@ -117,13 +121,82 @@ static bool is_meant(const struct node *state, const char *name)
     return era_confirm(name, "go on alone");
 }
 
+/* --- A new cluster without the missing partners --- */
+
+static bool is_new_cluster_meant(const struct node *state, const char *name, bool force)
+{
+    for (const struct node *at = member_first(tree_child(state, "raft"), "peers"); at != NULL;
+         at = at->next) {
+        if (!member_flag(at, "connected")) {
+            (void)printf("%s does not answer.\n", member_field(at, "address"));
+        }
+    }
+    (void)printf(
+        "%s begins a new cluster with the nodes that answer, and with their data. If they have "
+        "none, the database is empty.\n"
+        "If a missing node has belonged to a cluster, it must be off for good, or there will be "
+        "two primaries.\n",
+        name);
+    return force || prompt_confirm("Are the missing nodes lost for good, or have they never run?");
+}
+
+static int await_first_primary(struct ctl *ctl)
+{
+    struct await await = await_begin(ctl, FIRST_PRIMARY_MS, LOOK_MS);
+    const char *why;
+    struct err err;
+
+    do {
+        struct node *cluster = NULL;
+        const struct node *leader;
+
+        if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
+            why = err.text;
+            continue;
+        }
+        leader = member_find_leader(cluster);
+        if (leader != NULL && (text_equal(member_field(leader, "state"), "running") ||
+                               text_equal(member_field(leader, "state"), "streaming"))) {
+            (void)printf(
+                "%s is the leader of the new cluster. A missing node joins automatically when it "
+                "starts with an empty raft.data_dir.\n",
+                member_field(leader, "name"));
+            return CTL_OK;
+        }
+        why = member_field(cluster, "problem");
+        await_tell(&await, "Waiting for the first primary: %s", why);
+    } while (await_more(&await));
+    return ctl_error("the new cluster has begun, and is not serving yet: %s", why);
+}
+
+static int begin_new_cluster(
+    struct ctl *ctl, const struct node *state, struct node *body, bool force)
+{
+    const char *name = member_field(state, "name");
+
+    if (count_members(ctl) > 0) {
+        return ctl_error(
+            "nothing was changed: %s belongs to a cluster already. If that has lost its majority, "
+            "run this command without --new-cluster",
+            name);
+    }
+    ctl_put_true(ctl, body, "new_cluster");
+    return is_new_cluster_meant(state, name, force) && era_ask(ctl, "/recover", body) == CTL_OK
+               ? await_first_primary(ctl)
+               : CTL_FAILED;
+}
+
 int cmd_recover(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "recover [OPTION]...";
     struct era_options options = {.force = false};
+    bool is_new = false;
     const struct options_spec specs[] = {
         OPTION_FLAG("force", 0, &options.force, "do not ask whether this is meant"),
         OPTION_FLAG("discard-newer-data", 0, &options.discards, ERA_DISCARD_HELP),
+        OPTION_FLAG(
+            "new-cluster", 0, &is_new,
+            "this node has no Raft store: begin a cluster without the partners that it waits for"),
     };
     struct node *body = tree_map(&ctl->tree);
     struct node *state = NULL;
@@ -139,6 +212,9 @@ int cmd_recover(struct ctl *ctl, int argc, char **argv)
     }
     name = member_field(state, "name");
     era_put_discard(ctl, body, name, &options);
+    if (is_new) {
+        return begin_new_cluster(ctl, state, body, options.force);
+    }
     if ((!options.force && !is_meant(state, name)) ||
         era_ask(ctl, "/recover", options.discards ? body : NULL) != CTL_OK) {
         return CTL_FAILED;

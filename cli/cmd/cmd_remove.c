@@ -69,7 +69,9 @@ static int forget(struct ctl *ctl, const struct conf *conf, const char *scope, b
     if (!force && ask(scope) != CTL_OK) {
         return CTL_FAILED;
     }
-    if (this_node_was_member(dir) && set_store_aside(dir, &err) != STATUS_OK) {
+    if ((this_node_was_member(dir) && set_store_aside(dir, &err) != STATUS_OK) ||
+        (!conf->witness &&
+         this_node_forget_members(conf->postgresql.data_dir, &err) != STATUS_OK)) {
         return ctl_fail(&err);
     }
     (void)printf(

@@ -16,6 +16,7 @@
 #include "pgctl/format/opts.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/os/programs_sys.h"
+#include "pgctl/record.h"
 #include "raft/disk_sys.h"
 
 const char *const *this_node_environment(void)
@@ -76,6 +77,17 @@ void this_node_apply(struct this_node *node, const struct node *config)
     conf_tls_imply(
         conf, node->dynamic.standby_cluster.active && !node->dynamic.shared_authority, tree,
         &node->postgresql);
+}
+
+enum status this_node_forget_members(const char *data_dir, struct err *err)
+{
+    char path[THIS_NODE_PATH_SIZE + sizeof "/" RECORD_MEMBERS_FILE_NAME];
+
+    if (data_dir == NULL || data_dir[0] == '\0') {
+        return STATUS_OK;
+    }
+    text_print(path, sizeof path, "%s/" RECORD_MEMBERS_FILE_NAME, data_dir);
+    return file_is_missing(path) ? STATUS_OK : file_remove(path, err);
 }
 
 bool this_node_was_member(const char *store_dir)

@@ -33,6 +33,10 @@ void this_node_apply(struct this_node *node, const struct node *config);
 bool this_node_runs(const char *store_dir);
 bool this_node_was_member(const char *store_dir);
 
+/* Deletes the list of the members in this data directory, which may be NULL or missing. Call this
+ * when the nodes are to form a new cluster on purpose. */
+MUST_CHECK enum status this_node_forget_members(const char *data_dir, struct err *err);
+
 /* The directory of the programs for data of this version, or for new data if that is 0. False, and
  * "", if there is none. */
 bool this_node_find_programs(

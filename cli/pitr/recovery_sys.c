@@ -203,7 +203,8 @@ static enum status configure(const struct recovery *recovery, struct err *err)
         "log_min_error_statement = panic\n";
     static const char hba[] = "local all all trust\nhost all all 127.0.0.1/32 md5\n";
     static const char *const foreign[] = {
-        "standby.signal", RECORD_FILE_NAME, PRODUCT_NAME ".history", LOG_NAME};
+        "standby.signal", RECORD_FILE_NAME, (RECORD_MEMBERS_FILE_NAME), (PRODUCT_NAME ".history"),
+        LOG_NAME};
     static char bytes[OUTPUT_SIZE];
     const char *until_promotion = recovery->use == RECOVERY_COPY ? "fsync = off\n" : "";
     struct text conf;

@@ -38,6 +38,7 @@ static const char *const node_files[] = {
     "promote",
     "patroni.dynamic.json",
     (PRODUCT_NAME ".record"),
+    (PRODUCT_NAME ".record.members"),
     (PRODUCT_NAME ".reserve"),
     (PRODUCT_NAME ".store"),
     (PRODUCT_NAME ".history"),

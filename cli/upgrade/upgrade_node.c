@@ -701,6 +701,11 @@ static enum status work_empty(const struct upgrade_node *node, struct err *err)
     return swap_empty(node->store, err);
 }
 
+static enum status work_forget_members(const struct upgrade *upgrade, struct err *err)
+{
+    return this_node_forget_members(upgrade->old_data, err);
+}
+
 static enum status work_forget_settings(const struct upgrade_node *node, struct err *err)
 {
     return swap_forget(node->settings, &node->edited, node->store, err);
@@ -713,6 +718,7 @@ int upgrade_node_return(struct upgrade_node *node, const struct node *config)
     if (begin_settings(node, DIRS_PATH("%s" SWAP_END, node->settings), true, &settings) != CTL_OK ||
         check_size(upgrade_settings_return(&settings, config)) != CTL_OK ||
         leave_new_version(node) != CTL_OK || as_owner_of_store(node, work_history) != CTL_OK ||
+        upgrade_node_do(node, work_forget_members) != CTL_OK ||
         as_owner_of_settings(node, work_empty) != CTL_OK) {
         return CTL_FAILED;
     }
@@ -721,7 +727,8 @@ int upgrade_node_return(struct upgrade_node *node, const struct node *config)
 
 int upgrade_node_return_again(struct upgrade_node *node)
 {
-    return stop_daemon(node) == CTL_OK && as_owner_of_store(node, work_history) == CTL_OK
+    return stop_daemon(node) == CTL_OK && as_owner_of_store(node, work_history) == CTL_OK &&
+                   upgrade_node_do(node, work_forget_members) == CTL_OK
                ? as_owner_of_settings(node, work_empty)
                : CTL_FAILED;
 }

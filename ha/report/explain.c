@@ -50,26 +50,20 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
     }
     if (ha->settings.joins_only && ha->raft.member_count == 0) {
         return "the cluster went on without the data of this node, so this node is out of date: "
-               "start the other nodes; if they are lost for good, delete the file pgbaton.record "
-               "in the data directory here, and restart the daemon, which then begins a new "
-               "cluster with these data";
+               "start the other nodes; if they are lost for good, run `" CTL_NAME
+               " recover --new-cluster --discard-newer-data`";
     }
-    if (ha->raft.member_count == 0 && ha->facts.record.marker_epoch != 0 &&
-        !ha->settings.waits_for_partners) {
-        return "the Raft store of this node is empty, and no majority lets it in again: start the "
-               "nodes that are down; if most stores were lost, run \"" CTL_NAME
-               " recover\" on the node with the newest data; if no node with a store answers "
-               "within a minute, a majority of raft.partner_addrs begins a new cluster";
+    if (ha->raft.member_count == 0 && ha->raft.missing_partner[0] != '\0' &&
+        ha->settings.waits_for_partners) {
+        return "this node has no Raft store, so it waits for all of its partners: start them, or "
+               "repair the network; if the missing ones are lost for good or have never run, run "
+               "`" CTL_NAME " recover --new-cluster`";
     }
     if (ha->raft.member_count == 0 && ha->facts.record.marker_epoch != 0) {
         return "the Raft store of this node is empty, and no majority lets it in again: start the "
                "nodes that are down; if most stores were lost, run \"" CTL_NAME
-               " recover\" on the node with the newest data; if all were, take nodes that are gone "
-               "for good out of raft.partner_addrs";
-    }
-    if (ha->raft.member_count == 0 && ha->settings.waits_for_partners) {
-        return "this node is empty, and waits for all nodes of raft.partner_addrs: start them; if "
-               "only one still has its data, run \"" CTL_NAME " recover\" there";
+               " recover\" on the node with the newest data that has its store; if all were, run "
+               "`" CTL_NAME " recover --new-cluster`";
     }
     if (are_stores_lost(ha)) {
         return "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME

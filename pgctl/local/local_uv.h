@@ -16,6 +16,7 @@
 
 #include "base/status.h"
 #include "conf/effective_json.h"
+#include "pgctl/format/members.h"
 #include "pgctl/pgctl.h"
 
 struct local;
@@ -115,6 +116,9 @@ const char *local_server_certificate(const struct local *local);
 /* Whether the cluster went on without this node. If so, the data directory says it until its server
  * follows a primary or becomes one. */
 void local_set_left_behind(struct local *local, bool is_left_behind);
+
+/* The data directory names these members from now on. They are written while a server runs. */
+void local_set_members(struct local *local, const struct members *members);
 
 /* The number by which backups name this cluster as their maker. */
 void local_set_cluster(struct local *local, uint32_t cluster);

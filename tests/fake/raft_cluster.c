@@ -404,6 +404,7 @@ void raft_cluster_start(struct raft_cluster_node *node)
         .random_seed = prng_next(&cluster->prng),
         .new_cluster_id = prng_next(&cluster->prng) | 1,
         .joins_only = node->joins_only,
+        .adopts = node->adopts,
         .seeds_awaited_until_ms = node->seeds_awaited_until_ms,
         .claims = {node->claim},
     };

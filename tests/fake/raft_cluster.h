@@ -33,6 +33,7 @@ struct raft_cluster_node {
     uint64_t id;
     uint64_t claim; /* Its first claim, from the next start on; 0: none. */
     bool joins_only;
+    bool adopts;
     uint64_t seeds_awaited_until_ms;
     bool up;
     bool wipe;    /* It lost its memory in the last step, so it is emptied and started again. */

@@ -70,6 +70,7 @@ static const char *raft_event_kind_name(enum raft_event_kind kind)
         [RAFT_EVENT_PEER_FOUND] = "PEER_FOUND",
         [RAFT_EVENT_SEED_RENAMED] = "SEED_RENAMED",
         [RAFT_EVENT_RECOVER] = "RECOVER",
+        [RAFT_EVENT_FORM] = "FORM",
     };
 
     _Static_assert(ARRAY_SIZE(names) == RAFT_EVENT_KINDS, "every kind has a name");
@@ -185,6 +186,7 @@ static void add_event_fields(struct text *text, const struct raft_event *event)
 {
     switch (event->kind) {
     case RAFT_EVENT_RECOVER:
+    case RAFT_EVENT_FORM:
     case RAFT_EVENT_TICK:
         return;
     case RAFT_EVENT_MESSAGE:

@@ -129,6 +129,99 @@ static void test_a_majority_forms_when_its_wait_for_the_seeds_is_over(void **sta
     raft_cluster_destroy(cluster);
 }
 
+static void start_waiting(struct raft_cluster_node *node)
+{
+    node->seeds_awaited_until_ms = UINT64_MAX;
+    raft_cluster_start(node);
+}
+
+static enum raft_proposal_result force(struct raft_cluster_node *node)
+{
+    return raft_cluster_request(node, RAFT_EVENT_FORM, 0).proposal;
+}
+
+/* The first three list each other. The fourth was added later, and only the third lists it. */
+static void test_the_longest_list_is_waited_for(void **state)
+{
+    (void)state;
+    for (uint32_t knows = 0; knows < 3; knows++) {
+        struct raft_cluster *cluster = raft_cluster_create(3, 11);
+
+        start_waiting(&cluster->nodes[(knows + 1) % 3]);
+        start_waiting(&cluster->nodes[(knows + 2) % 3]);
+        (void)raft_cluster_add_node(cluster);
+        start_waiting(&cluster->nodes[knows]);
+        raft_cluster_run(cluster, 30000);
+        assert_int_equal(count_in_a_cluster(cluster), 0);
+        assert_string_equal(
+            raft_missing_partner(cluster->nodes[knows].raft), cluster->nodes[3].address);
+        raft_cluster_destroy(cluster);
+    }
+}
+
+static void test_one_forced_node_takes_the_waiting_ones_along(void **state)
+{
+    (void)state;
+    for (uint32_t asked = 0; asked < 2; asked++) {
+        struct raft_cluster *cluster = raft_cluster_create(5, 11);
+        struct raft_cluster_node *leader;
+
+        start_waiting(&cluster->nodes[0]);
+        start_waiting(&cluster->nodes[1]);
+        assert_int_equal(force(&cluster->nodes[asked]), RAFT_PROPOSAL_BUSY); /* It heard nobody. */
+        raft_cluster_run(cluster, 10000);
+        assert_int_equal(force(&cluster->nodes[asked]), RAFT_PROPOSAL_TAKEN);
+        leader = raft_cluster_run_to_leader(cluster, 2000);
+        assert_non_null(leader);
+        assert_int_equal(raft_config_voter_count(raft_config(leader->raft)), 2);
+        assert_int_equal(force(&cluster->nodes[1 - asked]), RAFT_PROPOSAL_INVALID);
+
+        start_waiting(&cluster->nodes[2]);
+        raft_cluster_run(cluster, 10000);
+        assert_int_equal(force(&cluster->nodes[2]), RAFT_PROPOSAL_BUSY);
+        assert_string_equal(raft_missing_partner(cluster->nodes[2].raft), "");
+        assert_int_equal(raft_cluster_notes(cluster, RAFT_NOTE_FORMED), 1);
+        raft_cluster_destroy(cluster);
+    }
+}
+
+static void test_two_nodes_that_are_forced_at_once_make_no_two_clusters(void **state)
+{
+    struct raft_cluster *cluster = raft_cluster_create(3, 11);
+
+    (void)state;
+    start_waiting(&cluster->nodes[0]);
+    start_waiting(&cluster->nodes[1]);
+    raft_cluster_run(cluster, 10000);
+    assert_int_equal(force(&cluster->nodes[0]), RAFT_PROPOSAL_TAKEN);
+    assert_int_equal(force(&cluster->nodes[1]), RAFT_PROPOSAL_TAKEN);
+    assert_null(raft_cluster_run_to_leader(cluster, 30000));
+    assert_int_equal(force(&cluster->nodes[0]), RAFT_PROPOSAL_TAKEN); /* Both have started over. */
+    assert_non_null(raft_cluster_run_to_leader(cluster, 2000));
+    raft_cluster_destroy(cluster);
+}
+
+/* With either order of the ids, and whether or not the other one waits. */
+static void test_a_node_that_adopts_needs_only_a_majority(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 4; i++) {
+        struct raft_cluster *cluster = raft_cluster_create(3, 11);
+        struct raft_cluster_node *other = &cluster->nodes[1 - (i % 2)];
+
+        cluster->nodes[i % 2].adopts = true;
+        raft_cluster_start(&cluster->nodes[i % 2]);
+        raft_cluster_run(cluster, 30000);
+        assert_int_equal(count_in_a_cluster(cluster), 0);
+        other->seeds_awaited_until_ms = i < 2 ? UINT64_MAX : 0;
+        raft_cluster_start(other);
+        assert_non_null(raft_cluster_run_to_leader(cluster, 10000));
+        assert_int_equal(count_in_a_cluster(cluster), 2);
+        assert_int_equal(raft_cluster_notes(cluster, RAFT_NOTE_FORMED), 1);
+        raft_cluster_destroy(cluster);
+    }
+}
+
 /* Each pair in turn, so that the smallest id is once among them and once not. */
 /* Their cluster went on without them, and may only be away for a moment. */
 static void test_who_only_joins_is_not_counted(void **state)
@@ -378,6 +471,10 @@ int main(void)
         cmocka_unit_test(test_a_minority_never_forms),
         cmocka_unit_test(test_a_node_that_waits_for_its_seeds_forms_only_with_all),
         cmocka_unit_test(test_a_majority_forms_when_its_wait_for_the_seeds_is_over),
+        cmocka_unit_test(test_the_longest_list_is_waited_for),
+        cmocka_unit_test(test_one_forced_node_takes_the_waiting_ones_along),
+        cmocka_unit_test(test_two_nodes_that_are_forced_at_once_make_no_two_clusters),
+        cmocka_unit_test(test_a_node_that_adopts_needs_only_a_majority),
         cmocka_unit_test(test_who_only_joins_is_not_counted),
         cmocka_unit_test(test_nobody_forms_while_two_have_the_same_claim),
         cmocka_unit_test(test_nobody_forms_while_it_is_not_heard),

@@ -23,27 +23,29 @@ def test_they_wait_and_recover_on_the_third_makes_all_whole(lab: Lab, keep_data:
         own_by_postgres(node.raft)
         if not keep_data:
             shutil.rmtree(node.data)
-            node.change_settings({"raft": {"wait_for_partners": True}})
 
     def says(name: str, words: str) -> bool:
         return (lab.members_seen_by(name) is not None
                 and words in lab.rest(name, "/cluster")[1].get("problem", ""))
 
     def both_wait() -> bool:
-        return all(says(name, "raft.partner_addrs") for name in emptied)
+        return all(says(name, f"{lab.node(third).address}:") for name in emptied)
 
     lab.start(*emptied)
     lab.wait_for(both_wait, "the reason")
     lab.wait_while(both_wait, 8, "no cluster begins")
     lab.start(third)
     lab.wait_for(lambda: says(third, "too many voters were lost"), "the advice")
+    lab.wait_for(lambda: not says(emptied[0], "does not answer"), "the third to be heard")
+    refused = lab.ctl("recover", "--new-cluster", "--force", on=emptied[0], check=False)
+    assert refused.returncode == 1 and "answers, and has a Raft store" in refused.stdout
     lab.ctl("recover", "--force", on=third)
     lab.wait_until_healthy()
     for name in lab.nodes:
         assert lab.sql(name, f"TABLE kept_{keep_data}") == [(1,)]
 
 
-def test_without_the_key_a_majority_serves_if_all_stores_and_one_machine_are_lost() -> None:
+def test_without_the_wait_a_majority_serves_if_all_stores_and_one_machine_are_lost() -> None:
     with Lab() as lab:
         lab.start()
         lab.wait_until_healthy()
@@ -53,6 +55,7 @@ def test_without_the_key_a_majority_serves_if_all_stores_and_one_machine_are_los
         for name in (primary, replica, lost):
             shutil.rmtree(lab.node(name).raft)  # PostgreSQL's certificate was there too.
             lab.node(name).log.write_text("")
+            lab.node(name).change_settings({"raft": {"wait_for_partners": False}})
         lab.start(primary, replica)
         lab.wait_while(lambda: lab.primary() is None, 45, "they wait for the third")
         assert lab.sql(lab.wait_for_primary(), "TABLE kept") == [(1,)]
