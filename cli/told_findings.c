@@ -189,6 +189,16 @@ void told_add_notes(const struct node *cluster, struct text *out)
     add_codes(cluster, NULL, " `" CTL_NAME " check` explains these notes: ", "\n", out);
 }
 
+bool told_unaccepted(
+    const struct node *cluster, const struct node *member, enum finding_code code,
+    struct finding *one)
+{
+    struct findings found;
+
+    told_read(cluster, member, &found);
+    return findings_find(&found, code, one) && (one->traits & FINDING_ACCEPTED) == 0;
+}
+
 bool told_anywhere(const struct node *cluster, enum finding_code code)
 {
     const struct node *at = member_first(cluster, "members");

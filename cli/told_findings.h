@@ -40,6 +40,10 @@ void told_add_unlike(const struct node *cluster, struct text *out);
 
 /* True if the member has this finding. */
 bool told_has(const struct node *cluster, const struct node *member, enum finding_code code);
+/* Gets that finding. False if the member lacks it, or accept_findings names it. */
+bool told_unaccepted(
+    const struct node *cluster, const struct node *member, enum finding_code code,
+    struct finding *one);
 /* True if any member has it. */
 bool told_anywhere(const struct node *cluster, enum finding_code code);
 

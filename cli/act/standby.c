@@ -248,6 +248,14 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
     if (member_flag(cluster, "pause")) {
         return ctl_error("the cluster is paused; run `" CTL_NAME " resume` first");
     }
+    if (!change->demotes && !change->loses_commits && leader != NULL &&
+        told_has(cluster, leader, FINDING_ARCHIVE_LACKS_WAL)) {
+        return ctl_error(
+            "the archive lacks WAL that %s needs, so a promotion would lose commits. If the other "
+            "cluster still has its data, set standby_cluster.host, or restore a new backup of it. "
+            "Otherwise pass --lose-commits",
+            member_field(leader, "name"));
+    }
     /* In each planned change of the site, the leader asks for this very command. */
     if (!change->demotes && member_field(leader, "problem")[0] != '\0' &&
         !told_has(cluster, leader, FINDING_NO_WAL_FROM_SITE)) {

@@ -7,6 +7,7 @@
 struct standby_change {
     bool demotes;
     bool force;
+    bool loses_commits; /* Promote although the archive is known to lack WAL. */
     const char *host;
     const char *port;
     const char *restore_command;

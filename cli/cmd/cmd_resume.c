@@ -1,6 +1,8 @@
+#include "base/name.h"
 #include "cli/act/pause.h"
 #include "cli/cmd.h"
 #include "cli/kit/cluster.h"
+#include "cli/told_findings.h"
 
 int cmd_resume(struct ctl *ctl, int argc, char **argv)
 {
@@ -8,7 +10,8 @@ int cmd_resume(struct ctl *ctl, int argc, char **argv)
     bool force = false;
     const struct options_spec specs[] = {
         OPTION_FLAG("wait", 0, &wait, "wait until all members have followed"),
-        OPTION_FLAG("force", 0, &force, "even if a restore or an upgrade has not finished"),
+        OPTION_FLAG(
+            "force", 0, &force, "even during a restore or upgrade, or after a manual promotion"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct node *cluster = NULL;
@@ -22,6 +25,12 @@ int cmd_resume(struct ctl *ctl, int argc, char **argv)
                    ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK ||
                    cluster_check_free(config, NULL, &err) != STATUS_OK)) {
         return ctl_fail(&err);
+    }
+    if (!force && told_anywhere(cluster, FINDING_PROMOTED_BY_HAND)) {
+        return ctl_error(
+            "a replica was promoted by hand, and resuming would discard what was written there. "
+            "`" CTL_NAME " list` shows which one. Copy its data directory, and then run `" CTL_NAME
+            " resume --force`");
     }
     return pause_change(ctl, call.words[0], false, wait);
 }

@@ -11,6 +11,7 @@
 #include "cli/member.h"
 #include "cli/prompt_sys.h"
 #include "cli/rolling.h"
+#include "cli/told_findings.h"
 #include "cli/upgrade/compare_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/job.h"
@@ -20,6 +21,24 @@
 #define STATUS_MS  5000 /* A daemon asks its PostgreSQL once a second. */
 
 /* --- Before anything stops --- */
+
+/* Each replica is cloned from the upgraded primary, which no longer has the warning. */
+static int check_rows(const struct job *job)
+{
+    static const enum finding_code codes[] = {FINDING_ROWS_IN_DOUBT, FINDING_PAGES_DAMAGED};
+    const struct node *primary = member_find(job->node.cluster, job->first);
+    struct finding one;
+
+    for (size_t i = 0; i < ARRAY_SIZE(codes) && !job_is_back(job); i++) {
+        if (told_unaccepted(job->node.cluster, primary, codes[i], &one)) {
+            return ctl_error(
+                "the upgrade would copy the data of %s to every replica, and %s reports: %s. "
+                "Switch over to an undamaged node first, or add %s to accept_findings",
+                job->first, job->first, one.text, one.name);
+        }
+    }
+    return CTL_OK;
+}
 
 static int check_members(void *argument)
 {
@@ -41,8 +60,11 @@ static int check_members(void *argument)
             has_keeper |= !member_flag(tree_child(member, "tags"), "nofailover");
         }
     }
-    return has_keeper || !has_replica
-               ? CTL_OK
+    if (!has_replica) {
+        return CTL_OK;
+    }
+    return has_keeper
+               ? check_rows(job)
                : ctl_error("each replica has the tag nofailover, so there would be no way back. "
                            "Take it from one of them, or add --no-way-back");
 }

@@ -477,7 +477,9 @@ def test_a_site_that_stands_before_a_gap_in_the_archive_says_so(archived):
     go_to_other_site(lab)
     lab.start()
     lab.wait_for(lambda: "lacks WAL before timeline 2" in lab.ctl("list", check=False).stdout, "it")
-    assert "a promotion here loses commits" in lab.ctl("promote-cluster", "--force").stdout
+    assert "--lose-commits" in lab.ctl("promote-cluster", "--force", check=False).stderr
+    said = lab.ctl("promote-cluster", "--force", "--lose-commits").stdout
+    assert "a promotion here loses commits" in said
 
 
 @pytest.mark.long
