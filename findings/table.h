@@ -215,8 +215,8 @@ ROW(STOPPED_IN_PAUSE, PAUSE, WARNING, STATE,
     "its PostgreSQL does not run, and nothing starts it while the cluster is paused",
     "start it, or run " CTL("resume"))
 ROW(PROMOTED_BY_HAND, PAUSE, WARNING, STATE,
-    "its PostgreSQL does not run; somebody has promoted a replica by hand, and " CTL("resume")
-    " discards what was written there",
+    "its PostgreSQL does not run; somebody has promoted a replica by hand, and "
+    CTL("resume --force") " discards what was written there",
     "copy the data directory of \"{replica}\" first")
 ROW(PRIMARY_RECOVERY_PAUSED, PAUSE, WARNING, STATE,
     "it is the primary, and its recovery is paused, perhaps at its target",
@@ -559,7 +559,7 @@ TOPIC(BACKUP_WAL, "The WAL of a backup")
 ROW(BACKUP_MET_FILE_COPY, BACKUP_WAL, NOTE, 0,
     "a database was created or moved during the backup that began at {time}, so a restore from "
     "that backup may give it wrong rows",
-    "run " CTL("backup now") "; this note ends with the next scheduled backup")
+    "run " CTL("backup now") " if this lasts; the primary repeats such a backup once")
 
 TOPIC(SLOTS, "Logical slots")
 ROW(SLOT_NOT_MADE, SLOTS, WARNING, 0, "no logical slot \"{*slot}\": {why}", "")

@@ -40,6 +40,13 @@ static bool is_repair_due(const struct schedule *schedule, const struct schedule
            backups_may_repair(found, facts->now_wall_ms);
 }
 
+/* A restore from such a backup may give that database wrong rows. It is repeated only once, because
+ * some applications create databases all the time. */
+static bool is_repeat_due(const struct schedule *schedule, const struct schedule_facts *facts)
+{
+    return facts->met_file_copy && !schedule->missing.has_repeated;
+}
+
 /* True if no restore from the newest backup reaches the present. */
 static bool is_outdated(
     const struct schedule *schedule, const struct schedule_facts *facts,
@@ -68,7 +75,7 @@ static bool is_backup_due(const struct schedule *schedule, const struct schedule
         return true; /* The first backup of this cluster takes the stanza over. */
     }
     return is_outdated(schedule, facts, newest) || is_repair_due(schedule, facts) ||
-           schedule_find_need(schedule) == BACKUPS_NEED_ANY;
+           is_repeat_due(schedule, facts) || schedule_find_need(schedule) == BACKUPS_NEED_ANY;
 }
 
 enum schedule_task schedule_find_missing(
@@ -158,6 +165,7 @@ static void begin_backup(const struct schedule_turn *turn)
         schedule->chores.cause = SCHEDULE_BY_RETENTION;
     }
     schedule->missing.begun_lsn = facts->written_lsn;
+    schedule->missing.repeats = is_repeat_due(schedule, facts);
     text_copy_cut(schedule->missing.gap, sizeof schedule->missing.gap, facts->gap);
     schedule_say(
         turn, SCHEDULE_LOG_INFO, "pgBackRest begins a %s backup%s",
@@ -214,6 +222,7 @@ static void end_backup(struct schedule *schedule)
     struct schedule_chores *chores = &schedule->chores;
 
     memcpy(schedule->missing.gap_done, schedule->missing.gap, sizeof schedule->missing.gap);
+    schedule->missing.has_repeated = schedule->missing.repeats;
     schedule_retry_chores(chores);
     chores->has_verified &= chores->wants_expiry;
     chores->wants_expiry |= schedule->missing.expires;

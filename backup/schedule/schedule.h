@@ -75,6 +75,7 @@ struct schedule_facts {
     struct pg_position unarchived; /* WAL from here on may still come. Timeline 0: none will. */
     const char *gap;               /* The newest segment that no node will archive; or "". */
     const struct schedule_answer *answer; /* NULL: there is none on this timeline yet. */
+    bool met_file_copy; /* A database was created or moved during the daemon's last backup. */
 };
 
 /* How a task has ended. All texts but `output` of a history are needed only during the call. */

@@ -129,6 +129,8 @@ struct schedule_missing {
     uint64_t begun_lsn;                  /* That backup needs no WAL from before this. */
     char gap[BACKUPS_SEGMENT_SIZE];      /* `gap` of the facts when the last backup began, ... */
     char gap_done[BACKUPS_SEGMENT_SIZE]; /* ... and the last one that has succeeded. */
+    bool repeats;      /* The backup that runs replaces one that met a file copy, ... */
+    bool has_repeated; /* ... and so did the last one that has succeeded. */
 };
 
 /* How the last try of a chore has ended. */

@@ -50,6 +50,7 @@ static void back_up_by_hand(bool is_full)
     *item = (struct backups_item){
         .is_full = is_full,
         .is_current = true,
+        .timeline = 1,
         .start_wall_ms = facts.now_wall_ms - 2000,
         .stop_wall_ms = facts.now_wall_ms - 2000,
     };
@@ -206,6 +207,30 @@ static void test_an_object_store_is_asked_again_when_it_takes_wal(void **state)
     assert_int_equal(schedule_wake_ms(&schedule, &facts), facts.now_ms);
 }
 
+static void let_the_daemon_back_up(void)
+{
+    const struct schedule_turn turn = {.schedule = &schedule, .facts = &facts, .update = &update};
+
+    update = (struct schedule_update){0};
+    schedule_begin_missing(&turn, SCHEDULE_BACKUP);
+    end_task(SCHEDULE_BACKUP, (struct schedule_result){.failure = ""});
+    back_up_by_hand(false);
+}
+
+static void test_a_backup_that_met_a_file_copy_is_repeated_once(void **state)
+{
+    (void)state;
+    assert_int_equal(schedule_find_missing(&schedule, &facts), SCHEDULE_NOTHING);
+    facts.met_file_copy = true;
+    for (int day = 0; day < 2; day++) {
+        assert_int_equal(schedule_find_missing(&schedule, &facts), SCHEDULE_BACKUP);
+        let_the_daemon_back_up();
+        assert_int_equal(schedule_find_missing(&schedule, &facts), SCHEDULE_NOTHING);
+        facts.now_wall_ms += DAY_MS;
+        let_the_daemon_back_up();
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, begin_with_a_backup)
 
 int main(void)
@@ -218,6 +243,7 @@ int main(void)
         TEST(test_a_note_that_has_arrived_ends_the_warning_of_its_annotate),
         TEST(test_a_directory_that_refuses_is_asked_again_within_seconds),
         TEST(test_an_object_store_is_asked_again_when_it_takes_wal),
+        TEST(test_a_backup_that_met_a_file_copy_is_repeated_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

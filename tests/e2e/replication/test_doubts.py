@@ -191,6 +191,7 @@ def test_a_copy_of_a_database_during_a_backup_is_named():
         lab.wait_for(has_begun, "the backup")
         is_old = lab.sql(node.name, "SHOW server_version_num")[0][0] < "15"
         lab.sql(node.name, "CREATE DATABASE made" + ("" if is_old else " STRATEGY file_copy"))
+        lab.ctl("pause", "--wait")  # The daemon repeats the backup only after the pause.
         (node.home / "hang").unlink()
         expect(lab, node.name, "during the backup", "backup_met_file_copy")
         lab.sql(node.name, "CREATE DATABASE harmless")
@@ -198,12 +199,15 @@ def test_a_copy_of_a_database_during_a_backup_is_named():
             "SELECT oid FROM pg_database WHERE datname IN ('made', 'harmless') ORDER BY oid"))
         assert f"check its rows (OID {made} in" in said, said
 
+        lab.ctl("resume", "--wait")
+        lab.wait_for(lambda: not told(lab, "backup_met_file_copy"), "a second backup")
+        assert "Warning" not in copy_of(lab, "latest", name=node.name, query="SELECT 1")[0]
+
         def back_up():  # The daemon holds the lock of pgBackRest for a moment after its own backup.
             said = lab.ctl("backup", "now", on=node.name, check=False).stdout
             return "Success" in said and said
 
         assert "Warning" not in lab.wait_for(back_up, "a backup by hand")
-        assert "Warning" not in copy_of(lab, "latest", name=node.name, query="SELECT 1")[0]
         log.unlink()
         (node.home / "hang").write_text("archive-push")
         with concurrent.futures.ThreadPoolExecutor() as pool:

@@ -69,6 +69,7 @@ static struct schedule_facts collect_facts(const struct local *local)
         .written_lsn = local->facts.position.lsn,
         .unarchived = local->facts.unarchived,
         .gap = archive_find_gap(local),
+        .met_file_copy = file_copy_met_backup(local),
         .answer = backup->history == NULL ? NULL : &backup->answer,
     };
 

@@ -20,13 +20,28 @@ struct file_copy {
     uint32_t major;           /* The version of the data. */
     bool is_gone; /* Each copied database was dropped, and no newer one can be a copy of it. */
     bool is_running;
+    bool met_backup; /* The daemon's last backup has such a copy in its WAL. */
 };
 LOCAL_STATE(file_copy);
 
 static void begin(struct local *local, struct wal_search search)
 {
-    *local->file_copy =
-        (struct file_copy){.search = search, .is_running = local->file_copy->is_running};
+    *local->file_copy = (struct file_copy){
+        .search = search,
+        .is_running = local->file_copy->is_running,
+        .met_backup = local->file_copy->met_backup,
+    };
+}
+
+static void forget_backup(struct local *local)
+{
+    local->file_copy->met_backup = false;
+    (void)problem_end(local, TOPIC_BACKUP_WAL);
+}
+
+bool file_copy_met_backup(const struct local *local)
+{
+    return local->file_copy->met_backup;
 }
 
 static enum status work_read_label(struct job *job, struct err *err)
@@ -83,7 +98,7 @@ void file_copy_end_backup(struct local *local, bool has_succeeded)
     }
     if (has_succeeded) {
         local->file_copy->is_last = true;
-        (void)problem_end(local, TOPIC_BACKUP_WAL);
+        forget_backup(local);
     } else {
         begin(local, (struct wal_search){.from_lsn = 0});
     }
@@ -96,6 +111,7 @@ static void report(struct local *local, uint64_t backup_wall_ms, uint32_t oid)
     if (backup_wall_ms == 0) {
         doubt_raise_for_database(local, oid);
     } else {
+        local->file_copy->met_backup = true;
         when_print(backup_wall_ms, ' ', time);
         (void)problem_set(local, FINDING_BACKUP_MET_FILE_COPY, time);
     }
@@ -141,8 +157,8 @@ void file_copy_tick(struct local *local)
     struct file_copy *state = local->file_copy;
     const struct pg_facts *facts = &local->facts;
 
-    if (facts->in_recovery && problem_stands(local, TOPIC_BACKUP_WAL)) {
-        (void)problem_end(local, TOPIC_BACKUP_WAL); /* Another node makes the next backup. */
+    if (facts->in_recovery && state->met_backup) {
+        forget_backup(local); /* Another node makes the next backup. */
     }
     if (state->search.from_lsn == 0 || state->is_running || local->status.server_pid == 0) {
         return;

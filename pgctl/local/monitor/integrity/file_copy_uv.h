@@ -16,6 +16,8 @@ void file_copy_note_control(struct local *local);
 /* The same search on the primary, through the WAL that it writes during a backup. */
 void file_copy_begin_backup(struct local *local);
 void file_copy_end_backup(struct local *local, bool has_succeeded);
+/* True if that search has found a copy, until the daemon's next backup has succeeded. */
+bool file_copy_met_backup(const struct local *local);
 void file_copy_tick(struct local *local);
 
 #endif
