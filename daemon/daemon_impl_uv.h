@@ -258,6 +258,7 @@ void postgres_order(void *owner, const struct pg_order *order);
 void postgres_act(void *owner, const struct pg_action *action);
 void postgres_watch_closely(void *owner, bool closely);
 void postgres_mark_forked(void *owner);
+void postgres_note_wal_loss(void *owner, const struct pg_wal_loss *loss);
 void postgres_set_slots(void *owner, const struct pg_slots *slots);
 void postgres_set_sync(void *owner, const struct pg_sync *sync);
 void postgres_call_back(void *owner, enum pg_callback callback, const char *role);

@@ -42,6 +42,7 @@ static const struct engine_ops ops = {
     .start = postgres_act,
     .watch_closely = postgres_watch_closely,
     .mark_forked = postgres_mark_forked,
+    .note_wal_loss = postgres_note_wal_loss,
     .set_slots = postgres_set_slots,
     .set_sync = postgres_set_sync,
     .call_back = postgres_call_back,

@@ -83,6 +83,17 @@ ROW(VERSION_TOO_OLD, MEMBER, WARNING, STATE,
     "install the version that the other nodes have")
 
 TOPIC(DATA, "The data directory")
+ROW(PRIMARY_LOST_WAL, DATA, WRONG, 0,
+    "it has lost WAL, as after pg_resetwal or a return to an old copy, and may lack commits that "
+    "\"{replica}\" has",
+    CTL("failover --candidate {replica}") " gets them back, and discards all that was written since "
+    "{time}; to keep this primary's data instead, run " CTL("reinit") " for each replica")
+ROW(KEEPS_LOST_WAL, DATA, WARNING, STATE,
+    "it does not follow, because the primary has lost WAL that may exist only here",
+    "fail over to such a replica, or discard its commits with " CTL("reinit"))
+ROW(WROTE_AFTER_LOSS, DATA, WARNING, STATE,
+    "it does not follow, because its data are from a primary that had lost WAL",
+    "copy any rows that you need from it, and then run " CTL("reinit"))
 ROW(DATA_BROKEN, DATA, WARNING, STATE, "its data directory cannot be used: {why};", "{advice}")
 ROW(WAL_RESET, DATA, WARNING, STATE,
     "somebody has run pg_resetwal there, so it cannot follow the primary",
@@ -111,10 +122,6 @@ ROW(ROWS_IN_DOUBT, DATA, WARNING, WRONG_ROWS,
     "if the primary has the right rows, run " CTL("reinit") " for this node; if this is the "
     "primary, switch over first; if you trust these rows, add rows_in_doubt:{number} to "
     "accept_findings")
-ROW(OLD_COPY_STARTED, DATA, NOTE, 0,
-    "somebody has started an old copy of it at {time}, so a replica that was not cloned since has "
-    "wrong rows",
-    "run " CTL("reinit") " for each replica whose daemon did not run then")
 ROW(FILE_UNREADABLE, DATA, WARNING, 0,
     "PostgreSQL cannot read \"{*file}\" in its data directory, so clones and rewinds fail",
     "move it away, or change its owner")

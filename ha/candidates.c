@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "findings/collect/collect.h"
 #include "ha/ha_impl.h"
+#include "ha/wal_loss.h"
 #include "pgctl/standby_name.h"
 
 /* A primary that stops as planned still sends this much in a moment. So nothing is lost, whatever
@@ -211,6 +212,9 @@ static bool is_unproven(const struct ha *ha, const struct ha_status *status, boo
 {
     const struct cluster *cluster = &ha->cluster;
 
+    if (wal_loss_divides_from_served(ha, status)) {
+        return true;
+    }
     return (!ha->dynamic.standby_cluster || cluster->sync_count > 0) &&
            (status->restored || status->was_reset || status->torn || !has_everything);
 }
@@ -269,6 +273,8 @@ static void add(
                               status->system_identifier != cluster->system_identifier;
     candidate->strayed = is_of_another_era(cluster, status->marker_epoch) ||
                          (input->moment == CHOOSE_STOPPED && has_later_timeline(ha, status));
+    candidate->strayed |=
+        input->moment != CHOOSE_REVOKED && wal_loss_divides_from_served(ha, status);
     candidate->unproven =
         input->moment == CHOOSE_REVOKED && is_unproven(ha, status, sync_has_everything(ha, node));
     candidate->torn = status->torn;
@@ -389,7 +395,7 @@ bool candidates_outrun(const struct ha *ha, uint64_t primary, struct pg_position
 
         /* A node that has missed a start in place tells an older marker for the same WAL. */
         if (status != NULL && status != own && status->data == PG_DATA_VALID &&
-            status->system_identifier == own->system_identifier &&
+            status->system_identifier == own->system_identifier && !wal_loss_divides(status, own) &&
             (status->marker_epoch == own->marker_epoch ||
              cluster_marker_at(&ha->cluster, status->marker_epoch, NULL, status->position) ==
                  own->marker_epoch) &&

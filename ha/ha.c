@@ -452,6 +452,7 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
     update->proposal_count = 0;
     update->proposals = ha->proposals;
     update->action = NULL;
+    update->wal_loss = (struct pg_wal_loss){.wall_ms = 0};
     update->renew = false;
     update->order.kind = PG_ORDER_NONE;
     update->slots_changed = false;

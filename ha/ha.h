@@ -319,6 +319,7 @@ struct ha_update {
     const char *callback_role;
     bool watch_closely; /* True for as long as facts are needed often. */
     bool mark_forked;   /* True for as long as the record has to say `forked`, and does not. */
+    struct pg_wal_loss wal_loss; /* The same for a loss that it has to name; all zero: none. */
 
     uint64_t transfer_to;   /* Raft leadership; 0: no. */
     uint64_t add_learner;   /* Id of a stranger; 0: no. */

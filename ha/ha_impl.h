@@ -229,6 +229,15 @@ struct ha_standby {
     uint64_t diverged_epoch;    /* It may not follow in this epoch, and waits for a person. */
 };
 
+/* How the primary checks the starts of its server; see wal_loss.c. */
+struct ha_wal_check {
+    uint64_t epoch;           /* 0: this node is not the primary. */
+    uint64_t start_wall_ms;   /* This start was checked last. */
+    struct pg_position had;   /* Its WAL has come this far in this epoch. */
+    uint64_t down_ms;         /* It was last seen down in a pause then, and is unchecked; or 0. */
+    struct pg_wal_loss found; /* The record does not name this loss yet. */
+};
+
 /* How the grants to this node have gone; see grantee.c and postgres.c. */
 struct ha_grant {
     uint64_t sync_awaited_epoch; /* The promotion waits for the rule of this grant ... */
@@ -397,6 +406,7 @@ struct ha {
     struct ha_grant grant;
 
     struct ha_standby standby;
+    struct ha_wal_check wal_check;
     struct ha_pledged pledged;
     char why_failed[PG_TEXT_SIZE];
     struct ha_stopped stopped;

@@ -12,6 +12,7 @@
 #include "ha/member/member.h"
 #include "ha/report/forecast.h"
 #include "ha/state/status_fields.h"
+#include "ha/wal_loss.h"
 
 #define STATUS_EVERY_MS 1000
 #define STATUS_GAP_MS   5 /* Two changes within it travel in one status. */
@@ -112,6 +113,8 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->commits_alone = facts->commits_alone;
     status->bypassed_lsn = facts->bypassed_lsn;
     status->old_copy_wall_ms = facts->old_copy_wall_ms;
+    status->wal_loss = facts->record.wal_loss;
+    status->is_wal_unchecked = wal_loss_is_unchecked(ha);
     status->was_primary =
         ha->was_primary && ha->cluster.last.epoch == 0 && !datadir_has(ha, FLAW_RESET);
     status->follows_epoch = facts->conninfo_set ? facts->record.follow_epoch : 0;
@@ -145,6 +148,8 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->permanent_slot_count = facts->writable ? facts->permanent_slot_count : 0;
     status->unmade_slots = facts->unmade_slots;
     status->unarchived = facts->writable ? facts->unarchived : (struct pg_position){0};
+    text_copy_cut(
+        status->archive_gap, sizeof status->archive_gap, facts->writable ? facts->archive_gap : "");
     status->replay_stands = stall_holds_replay(ha);
     status->replay_held = replay_is_held(facts);
     status->replay_rate = ha->pace.rate;
@@ -367,12 +372,15 @@ static bool was_overtaken(
 }
 
 /* Only the data directory of this moment is older than the copy. A daemon that has just started
- * cannot know that of its own. */
+ * cannot know that of its own. A primary of 0.7.0 reports a loss of WAL only in this way. */
 static void note_old_copy(struct ha *ha, const struct ha_message *message)
 {
     const struct ha_peer *peer = peer_of(ha, message->from);
     const uint64_t wall_ms = message->status.old_copy_wall_ms;
 
+    if (message->status.wal_loss.wall_ms != 0) {
+        return;
+    }
     if (wall_ms != 0 && peer->heard_ms != 0 && wall_ms != peer->status.old_copy_wall_ms &&
         message->from == cluster_grantee(&ha->cluster) && message->from != ha->self) {
         ha->standby.forked_dir_id = ha->facts.record.data_dir_id;

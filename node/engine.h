@@ -77,7 +77,8 @@ struct engine_ops {
     void (*order)(void *owner, const struct pg_order *order); /* If the facts allow a freeze. */
     void (*start)(void *owner, const struct pg_action *action);
     void (*watch_closely)(void *owner, bool closely);
-    void (*mark_forked)(void *owner);                             /* Or NULL. */
+    void (*note_wal_loss)(void *owner, const struct pg_wal_loss *loss); /* Or NULL. */
+    void (*mark_forked)(void *owner);                                   /* Or NULL. */
     void (*set_sync)(void *owner, const struct pg_sync *sync);    /* Before a start of that time. */
     void (*set_slots)(void *owner, const struct pg_slots *slots); /* Or NULL. */
     void (*call_back)(void *owner, enum pg_callback callback, const char *role); /* Or NULL. */

@@ -57,6 +57,21 @@ enum pg_doubt {
 /* The words after "because", also for a number of a newer release. */
 const char *pg_doubt_reason(uint64_t doubt);
 
+/* A primary has lost WAL outside the protocol, and has continued without it (ha/wal_loss.c). */
+struct pg_wal_loss {
+    uint64_t wall_ms; /* When it was started without that WAL. This names the loss; 0: none. */
+    uint64_t epoch;
+    uint64_t lsn; /* Its other WAL begins here. */
+    bool is_kept; /* These files are older than the loss. Otherwise they lack that WAL. */
+};
+
+/* What the daemon has found when it first saw this start of a writable server. */
+struct pg_wal_start {
+    uint64_t wall_ms; /* That start, as in postmaster_start_wall_ms. */
+    uint64_t checkpoint_lsn;
+    uint64_t reset_lsn; /* Its oldest segment is here, and pg_resetwal or initdb made it; or 0. */
+};
+
 /*
  * The daemon's own record in the data directory. It is synced before its content can matter. A
  * clone or rewind copies it and gives it a new data_dir_id. The record says which epoch is the
@@ -92,6 +107,7 @@ struct pg_record {
     /* With this marker the files had other WAL than the primary before their fork; 0: never. Only
      * `reinit` replaces them while they have that marker. */
     uint64_t kept_epoch;
+    struct pg_wal_loss wal_loss; /* The last one that these files were on either side of. */
 };
 
 /* How far the WAL of a data directory has reached on its disk, in whole records. The daemon keeps
@@ -117,6 +133,7 @@ struct pg_replica {
     char slot[PG_NAME_SIZE]; /* "" if it has none, or if no commit waits for its name. */
 };
 
+#define PG_WAL_NAME_SIZE  25
 #define PG_REPLICAS_MAX   16
 #define PG_PENDING_SIZE   4096
 #define PG_PERMANENT_SIZE 512
@@ -370,7 +387,8 @@ struct pg_facts {
     uint32_t installed_version;
     bool cannot_load_receiver; /* That version's WAL receiver does not fit this standby. */
     uint64_t postmaster_start_wall_ms;
-    /* When somebody last started an old copy of this primary on the same timeline; 0: never. */
+    struct pg_wal_start wal_start;
+    /* The last loss of WAL that this daemon has found on its own primary; 0: none. */
     uint64_t old_copy_wall_ms;
     char doubted_database[64]; /* The oldest one from record.doubt_oid on; "": it is not known. */
     bool pending_restart;
@@ -385,6 +403,7 @@ struct pg_facts {
     /* The oldest file that the archive of this cluster may lack, as in wal_file_print(). The
      * timeline is 0 if that is not known. */
     struct pg_position unarchived;
+    char archive_gap[PG_WAL_NAME_SIZE]; /* The newest file that it has lost; "": none. */
     struct pg_backups backups;
     bool archive_diverged;         /* The archive of the other site goes on without our last WAL. */
     char unreadable[PG_NAME_SIZE]; /* Of a primary; see files_find_unreadable(). */
@@ -672,9 +691,10 @@ struct pg_slots {
     struct pg_slot items[PG_SLOTS_MAX];
     uint64_t primary;     /* The node that knows where the readers of permanent slots are. */
     bool needs_no_copies; /* Of logical slots: no failover would gain from them. */
-    struct pg_position unarchived; /* For a standby: what the facts of its primary say. */
-    uint32_t failover_slots;       /* The same. */
-    bool is_primary_away;          /* No other node is known to be writable. */
+    struct pg_position unarchived;      /* For a standby: what the facts of its primary say. */
+    char archive_gap[PG_WAL_NAME_SIZE]; /* The same. */
+    uint32_t failover_slots;            /* The same. */
+    bool is_primary_away;               /* No other node is known to be writable. */
     bool needs_feedback;  /* The copies of the primary's slots need hot_standby_feedback. */
     bool copies_ordinary; /* All members know pgctl/slot_care.h. */
     bool is_change_due;   /* A switchover waits, so new slots are copied at once. */

@@ -7,8 +7,7 @@
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 
-#define OLD_COPY_MS (UINT64_C(7) * 24 * 3600 * 1000)
-#define GUARD_MS    3000 /* A guard that was started answers by then. */
+#define GUARD_MS 3000 /* A guard that was started answers by then. */
 
 static void take_reported(
     const struct ha *ha, const struct findings *reported, bool with_details, struct findings *found)
@@ -68,13 +67,6 @@ static void collect_data(const struct ha *ha, struct findings *found)
     }
     if (facts->data == PG_DATA_VALID && facts->record.doubt != PG_DOUBT_NONE) {
         add_doubt(facts, found);
-    }
-    if (facts->old_copy_wall_ms != 0 &&
-        time_since(ha->wall_ms, facts->old_copy_wall_ms) < OLD_COPY_MS) {
-        char time[WHEN_SIZE];
-
-        when_print(facts->old_copy_wall_ms, ' ', time);
-        findings_add(found, FINDING_OLD_COPY_STARTED, time);
     }
     if (facts->writable && facts->unreadable[0] != '\0') {
         findings_add(found, FINDING_FILE_UNREADABLE, facts->unreadable);

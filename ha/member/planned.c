@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "ha/member/member.h"
 #include "ha/rules/replay.h"
+#include "ha/wal_loss.h"
 
 /* What is written in this time the stop may have to write; a wish may be no wish for a moment,
  * while a candidate lags. */
@@ -212,6 +213,9 @@ const char *planned_why_stop(const struct ha *ha)
 {
     if (ha_is_changing_kind(ha)) {
         return "the cluster is to follow another one";
+    }
+    if (wal_loss_is_overruled(ha)) {
+        return "failover asked for";
     }
     if (request_may_begin(ha)) {
         return "switchover";

@@ -4,9 +4,11 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/member/member.h"
+#include "ha/wal_loss.h"
 #include "pgfiles/position.h"
 
 #define SLOTS_EVERY_MS 5000
@@ -30,8 +32,14 @@ static uint64_t find_upstream(const struct ha *ha, const struct ha_status *statu
 /* As the cluster has counted it. A node that hears the member knows better. */
 static uint64_t absent_ms(const struct ha *ha, const struct cluster_member *member)
 {
+    const struct ha_status *status = ha_known_status(ha, member->id);
     const uint64_t since_ms = member->absent_wall_ms;
 
+    /* It will never read its slot, however long it waits for `reinit`. */
+    if (status != NULL && status->wal_loss.wall_ms != 0 &&
+        status->state != HA_STATE_CREATING_REPLICA && wal_loss_divides_from_served(ha, status)) {
+        return u64_max(time_since(ha->wall_ms, status->wal_loss.wall_ms), 1);
+    }
     if (since_ms == 0 || !ha_is_absent(ha, member->id)) {
         return 0;
     }
@@ -127,7 +135,8 @@ static void list_permanent(const char *places, struct pg_slots *slots)
 static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
 {
     bool same = a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
-                a->unarchived.lsn == b->unarchived.lsn && a->primary == b->primary &&
+                a->unarchived.lsn == b->unarchived.lsn &&
+                text_equal(a->archive_gap, b->archive_gap) && a->primary == b->primary &&
                 a->is_primary_away == b->is_primary_away &&
                 a->needs_no_copies == b->needs_no_copies &&
                 a->failover_slots == b->failover_slots && a->needs_feedback == b->needs_feedback &&
@@ -163,6 +172,8 @@ void slots_tick(struct ha *ha)
     slots.primary = grantee == ha->self ? 0 : grantee;
     slots.needs_no_copies = !may_failover_need_copies(ha);
     slots.unarchived = primary != NULL ? primary->unarchived : (struct pg_position){0};
+    text_copy_cut(
+        slots.archive_gap, sizeof slots.archive_gap, primary != NULL ? primary->archive_gap : "");
     slots.is_primary_away = primary == NULL || !primary->writable;
     slots.failover_slots = primary != NULL ? (uint32_t)primary->failover_slots : 0;
     slots.needs_feedback =

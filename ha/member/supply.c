@@ -21,6 +21,7 @@
 #include "base/time.h"
 #include "base/words.h"
 #include "ha/member/member.h"
+#include "ha/wal_loss.h"
 
 #define STARVED_MS 10000 /* Statuses and facts are a second old, and a receiver may reconnect. */
 
@@ -106,6 +107,10 @@ const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
 
     if (ha->reinit.wanted || facts->data == PG_DATA_EMPTY) {
         return NULL;
+    }
+    if (wal_loss_holds(ha)) {
+        return "it may have the only copy of some commits, because a primary has lost WAL: run "
+               "`" WORDS_REINIT "` to discard them";
     }
     if (facts->record.kept_epoch != 0 && facts->record.kept_epoch == facts->record.marker_epoch &&
         facts->data != PG_DATA_PARTIAL) {

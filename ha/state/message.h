@@ -188,9 +188,11 @@ struct ha_status {
     enum pg_run run;
     uint64_t system_identifier;
     bool writable;
-    uint64_t writable_epoch;   /* The epoch of its writable start or promotion; 0: none. */
-    uint64_t bypassed_lsn;     /* As in struct pg_facts. It belongs to this epoch. */
-    uint64_t old_copy_wall_ms; /* As in struct pg_facts. */
+    uint64_t writable_epoch;     /* The epoch of its writable start or promotion; 0: none. */
+    uint64_t bypassed_lsn;       /* As in struct pg_facts. It belongs to this epoch. */
+    uint64_t old_copy_wall_ms;   /* As in struct pg_facts. */
+    struct pg_wal_loss wal_loss; /* As in struct pg_record. */
+    bool is_wal_unchecked;       /* See wal_loss_is_unchecked(). */
     bool in_recovery;
     bool left_alone; /* The cluster is paused, and nobody here stops or starts PostgreSQL. */
     struct pg_position position;
@@ -279,6 +281,7 @@ struct ha_status {
     uint32_t permanent_slot_count;           /* The same. */
     struct pg_unmade_slots unmade_slots;     /* The same. */
     struct pg_position unarchived;           /* The same. */
+    char archive_gap[PG_WAL_NAME_SIZE];      /* The same. */
     struct pg_backups backups;               /* Of each node, as in struct pg_facts. */
     struct ha_restore_test restore_test;     /* Of each node. */
     bool slots_wait;                         /* It wants to restart for copies of logical slots. */

@@ -49,6 +49,11 @@
     X(AT_ONCE, BOOL, "alone", commits_alone)                                              \
     X(AT_ONCE, UINT, "bypassed", bypassed_lsn)                                            \
     X(AT_ONCE, UINT, "old_copy", old_copy_wall_ms)                                        \
+    X(AT_ONCE, UINT, "loss", wal_loss.wall_ms)                                            \
+    X(AT_ONCE, UINT, "loss.epoch", wal_loss.epoch)                                        \
+    X(AT_ONCE, UINT, "loss.lsn", wal_loss.lsn)                                            \
+    X(AT_ONCE, BOOL, "loss.kept", wal_loss.is_kept)                                       \
+    X(AT_ONCE, BOOL, "loss.unchecked", is_wal_unchecked)                                  \
     X(LATER, BOOL, "primary", was_primary)                                                \
     X(AT_ONCE, BOOL, "clone.wanted", wants_clone)                                         \
     X(AT_ONCE, UINT, "marker", marker_epoch)                                              \
@@ -146,6 +151,7 @@
     X(AT_ONCE, UINT, "unmade.1", unmade_slots.bits[1])                                    \
     X(AT_ONCE, UINT, "unmade.2", unmade_slots.bits[2])                                    \
     X(AT_ONCE, UINT, "unmade.3", unmade_slots.bits[3])                                    \
+    X(AT_ONCE, TEXT, "archive.gap", archive_gap)                                          \
     X(LATER, POSITION, "unarchived.", unarchived)                                         \
     X(LATER, BOOL, "slots.wait", slots_wait)                                              \
     X(LATER, BOOL, "slots.unready", slots_unready)                                        \

@@ -105,7 +105,7 @@ struct local_awaits {
     X(compare) X(crash) X(extensions) \
     X(backup) X(clients) X(doubts) X(file_copy) X(resent_wal) X(segment_end) \
     X(conf_files) X(demotion_wal) X(dynamic_copy) X(edits) X(failed_start) X(follow) X(guard_link) \
-    X(held) X(high_water) X(keep_out) X(last_primary) X(libraries) X(logical) X(look) X(lost) \
+    X(held) X(high_water) X(keep_out) X(wal_start) X(libraries) X(logical) X(look) X(lost) \
     X(make_room) X(measure) X(member_list) X(passwords) \
     X(missing) X(monitors) X(mute) X(own_sessions) X(priority) X(probe) X(promotion) X(receiver) \
     X(progress) X(push_look) X(tablespaces) \

@@ -147,6 +147,9 @@ void local_watch_closely(struct local *local, bool closely);
  * show when its record says so. While an action runs, nothing happens. */
 void local_mark_forked(struct local *local);
 
+/* The same for the loss of WAL that the record has to name. */
+void local_note_wal_loss(struct local *local, const struct pg_wal_loss *loss);
+
 /* Tells the guard to end. This is for a daemon that ends after it has stopped PostgreSQL. The guard
  * refuses while a process of PostgreSQL is left. */
 void local_dismiss_guard(struct local *local);

@@ -37,13 +37,13 @@
 #include "pgctl/local/monitor/integrity/wrong_rows_uv.h"
 #include "pgctl/local/monitor/replication/checkpoint_uv.h"
 #include "pgctl/local/monitor/replication/missing_uv.h"
-#include "pgctl/local/monitor/replication/old_copy_uv.h"
 #include "pgctl/local/monitor/replication/pause_uv.h"
 #include "pgctl/local/monitor/replication/receiver_uv.h"
 #include "pgctl/local/monitor/replication/replay_uv.h"
 #include "pgctl/local/monitor/replication/subscriptions_uv.h"
 #include "pgctl/local/monitor/replication/sync_uv.h"
 #include "pgctl/local/monitor/replication/unconfirmed_uv.h"
+#include "pgctl/local/monitor/replication/wal_start_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
 #include "pgctl/local/service/children_uv.h"
@@ -82,7 +82,7 @@ static const struct monitor table[] = {
     {.run = watch_keep_signals},
     {.run = lost_watch, .waits = IN_HASTE | BUSY},
     {.run = high_water_watch},
-    {.run = old_copy_watch},
+    {.run = wal_start_watch},
     {.run = resent_wal_watch},
     {.run = segment_end_watch, .forget = segment_end_forget},
     {.run = doubt_watch, .waits = IN_HASTE | BUSY},

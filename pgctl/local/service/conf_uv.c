@@ -891,6 +891,16 @@ static void add_defaults(const struct local *local, struct text *out)
     }
 }
 
+static void add_raised_wal_keep(const struct conf_files *files, struct text *out)
+{
+    char size[32];
+
+    if (files->keep_bytes > (uint64_t)pgparams_wal_keep_bytes(files->dynamic_parameters)) {
+        text_print(size, sizeof size, "%lluMB", (unsigned long long)(files->keep_bytes >> 20));
+        settings_add(out, "wal_keep_size", size);
+    }
+}
+
 static void add_conf(const struct local *local, const struct pgparams *pgparams, struct text *out)
 {
     char base[96];
@@ -911,6 +921,7 @@ static void add_conf(const struct local *local, const struct pgparams *pgparams,
     add_upstream(local, restores, out);
     add_sync(local, pgparams, out);
     add_standby_slots(local, pgparams_find(pgparams, STANDBY_SLOTS_PARAMETER), out);
+    add_raised_wal_keep(local->conf_files, out);
     if (local->conf_files->pauses_archiver) {
         settings_add(out, "archive_command", "");
     }
