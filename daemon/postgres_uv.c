@@ -97,6 +97,13 @@ void postgres_mark_forked(void *owner)
     local_mark_forked(daemon->local);
 }
 
+void postgres_note_wal_loss(void *owner, const struct pg_wal_loss *loss)
+{
+    const struct daemon *daemon = owner;
+
+    local_note_wal_loss(daemon->local, loss);
+}
+
 void postgres_set_slots(void *owner, const struct pg_slots *slots)
 {
     const struct daemon *daemon = owner;

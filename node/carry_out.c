@@ -78,6 +78,9 @@ static void drive_postgres(struct engine *engine)
     if (update->mark_forked && ops->mark_forked != NULL) {
         ops->mark_forked(engine->owner);
     }
+    if (update->wal_loss.wall_ms != 0) {
+        ENGINE_TELL(engine, note_wal_loss, &update->wal_loss);
+    }
     ops->watch_closely(engine->owner, update->watch_closely);
 }
 

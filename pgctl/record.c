@@ -14,6 +14,26 @@
 #define HEADING      "# Written by pgbaton; belongs to this data directory. Do not edit.\n"
 #define CHECKSUM_KEY "checksum: "
 
+static void print_wal_loss(const struct pg_wal_loss *loss, struct text *out)
+{
+    text_addf(out, "%s: %" PRIu64 "\n", loss->is_kept ? "wal_kept" : "wal_lost", loss->wall_ms);
+    text_addf(out, "loss_epoch: %" PRIu64 "\n", loss->epoch);
+    text_addf(out, "loss_lsn: %" PRIx64 "\n", loss->lsn);
+}
+
+static struct pg_wal_loss parse_wal_loss(const char *text)
+{
+    struct pg_wal_loss loss = {.wall_ms = 0};
+
+    loss.is_kept = lines_number(text, "wal_kept", 10, UINT64_MAX, &loss.wall_ms);
+    if ((loss.is_kept || lines_number(text, "wal_lost", 10, UINT64_MAX, &loss.wall_ms)) &&
+        lines_number(text, "loss_epoch", 10, UINT64_MAX, &loss.epoch) &&
+        lines_number(text, "loss_lsn", 16, UINT64_MAX, &loss.lsn)) {
+        return loss;
+    }
+    return (struct pg_wal_loss){.wall_ms = 0};
+}
+
 void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE])
 {
     char lsn[PG_LSN_TEXT_SIZE];
@@ -47,6 +67,9 @@ void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE])
     }
     if (record->kept_epoch != 0) {
         text_addf(&out, "kept_epoch: %" PRIu64 "\n", record->kept_epoch);
+    }
+    if (record->wal_loss.wall_ms != 0) {
+        print_wal_loss(&record->wal_loss, &out);
     }
     text_addf(&out, CHECKSUM_KEY "%08" PRIx32 "\n", crc32c(0, text, out.length));
     ASSERT(!text_overflowed(&out));
@@ -102,6 +125,7 @@ static bool parse_fields(const char *text, struct pg_record *record)
     if (!lines_number(text, "kept_epoch", 10, UINT64_MAX, &record->kept_epoch)) {
         record->kept_epoch = 0;
     }
+    record->wal_loss = parse_wal_loss(text);
     return true;
 }
 

@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "pgctl/pgctl.h"
 
-#define RECORD_TEXT_SIZE 512
+#define RECORD_TEXT_SIZE 768
 #define RECORD_FILE_NAME "pgbaton.record"
 
 /* See format/members.h. With this beginning it counts as a file of the daemon everywhere. */

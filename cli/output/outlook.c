@@ -1,8 +1,10 @@
 #include "cli/output/outlook.h"
 
 #include "base/amount.h"
+#include "base/words.h"
 #include "cli/member.h"
 #include "cli/output/visible.h"
+#include "cli/told_findings.h"
 
 static const struct node *first_of(const struct node *list)
 {
@@ -118,12 +120,26 @@ static const struct node *find_candidate(const struct node *forecast, const char
     return one;
 }
 
+static bool is_beside_loss(const struct node *cluster, const struct node *member)
+{
+    return member != NULL && (told_has(cluster, member, FINDING_KEEPS_LOST_WAL) ||
+                              told_has(cluster, member, FINDING_WROTE_AFTER_LOSS));
+}
+
 void outlook_add_failover(const struct node *cluster, const char *name, struct text *out)
 {
     const struct node *forecast = tree_child(cluster, "forecast");
     const struct node *candidate = find_candidate(forecast, name);
     const uint64_t lag_bytes = member_number(candidate, "lag_bytes");
 
+    if (is_beside_loss(cluster, member_find(cluster, name))) {
+        text_add(out, "A failover to \"");
+        visible_add(out, name);
+        text_add(
+            out, "\" discards all that the primary has written since the loss of WAL. The "
+                 "present primary keeps its data until you run `" WORDS_REINIT "` for it.\n");
+        return;
+    }
     if (member_field(candidate, "lsn")[0] == '\0') {
         return;
     }

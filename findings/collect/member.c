@@ -5,8 +5,10 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/when.h"
 #include "findings/collect/collect.h"
 #include "ha/ha_impl.h"
+#include "ha/wal_loss.h"
 
 #define STREAM_MS 5000
 #define STEP_MS   10000
@@ -255,6 +257,25 @@ static void collect_data(
     }
 }
 
+static bool is_held_after_loss(const struct ha *ha, const struct ha_status *status)
+{
+    return ha->cluster.phase == CLUSTER_SERVING && status->wal_loss.wall_ms != 0 &&
+           status->state != HA_STATE_CREATING_REPLICA && wal_loss_divides_from_served(ha, status);
+}
+
+/* It stands for as long as there is a choice. */
+static void collect_lost_wal(
+    const struct ha *ha, const struct ha_status *status, struct findings *found)
+{
+    const uint64_t keeper = status->wal_loss.wall_ms == 0 ? 0 : wal_loss_find_keeper(ha);
+    char time[WHEN_SIZE];
+
+    if (keeper != 0) {
+        when_print(status->wal_loss.wall_ms, ' ', time);
+        findings_add(found, FINDING_PRIMARY_LOST_WAL, ha_name(ha, keeper), time);
+    }
+}
+
 /* --- The daemon. --- */
 
 static bool claims_another_name(const struct ha *ha, const struct ha_member_view *member)
@@ -303,6 +324,9 @@ static void collect_state(
         findings_add(found, FINDING_VERSION_TOO_OLD);
     } else if (member->member.witness) {
         return;
+    } else if (is_held_after_loss(ha, status)) {
+        findings_add(
+            found, status->wal_loss.is_kept ? FINDING_KEEPS_LOST_WAL : FINDING_WROTE_AFTER_LOSS);
     } else if (status->data == PG_DATA_BROKEN || status->was_reset || status->lost_wal) {
         collect_data(ha, member, found);
     } else {
@@ -372,6 +396,9 @@ void collect_member(
         return; /* The copy repairs them. */
     }
     take_own(ha, status, runs, found);
+    if (member->id == ha->cluster.served.node) {
+        collect_lost_wal(ha, status, found);
+    }
     collect_state(ha, member, found);
     if (runs) {
         collect_failover(ha, member, found);

@@ -282,7 +282,9 @@ void story_add_loss(const struct event_change *change, struct event_loss loss, s
     }
     if (change->testimony.has_other_wal) {
         text_addf(
-            out, "perhaps all commits since a snapshot, because %s has other WAL than %s had",
+            out,
+            "perhaps all commits since a snapshot or another loss of WAL, because %s has other WAL "
+            "than %s had",
             change->to, change->from);
         return;
     }

@@ -9,6 +9,7 @@
 #include "ha/events/recorder.h"
 #include "ha/ha_impl.h"
 #include "ha/sync_proof.h"
+#include "ha/wal_loss.h"
 
 #define OBSTACLE_MS     1000 /* A reason that passes sooner belongs to every change. */
 #define REVIEW_EVERY_MS 250
@@ -324,6 +325,14 @@ void witness_look(struct recorder *recorder, const struct ha *ha)
     recorder->outage.saw_grant = ha->cluster.phase == CLUSTER_GRANTED;
 }
 
+/* Then the positions of the two nodes say nothing about each other. */
+static bool crosses_loss(const struct ha *ha, uint64_t from, uint64_t to)
+{
+    const struct ha_status *next = from == to ? NULL : ha_known_status(ha, to);
+
+    return next != NULL && wal_loss_divides(next, ha_known_status(ha, from));
+}
+
 enum event_proof witness_find_proof(
     const struct recorder *recorder, const struct ha *ha, const struct cluster_grant *grant)
 {
@@ -335,6 +344,9 @@ enum event_proof witness_find_proof(
 
     if (from != NULL && from->standby) {
         return EVENT_PROOF_STANDBY;
+    }
+    if (crosses_loss(ha, open->from_node, grant->node)) {
+        return EVENT_PROOF_NONE;
     }
     /* A primary that goes on without a start has written more since the grant was proposed. And a
      * restart does not wait until the end of its WAL is known. */
@@ -397,7 +409,8 @@ static void review(struct recorder *recorder, const struct ha *ha, const struct 
         sign(own, ha);
     }
     if (!own->has_other_wal && change.from_epoch != 0 &&
-        ha->facts.record.kept_epoch == change.from_epoch) {
+        (ha->facts.record.kept_epoch == change.from_epoch ||
+         (ha->facts.record.marker_epoch == change.from_epoch && wal_loss_holds(ha)))) {
         own->has_other_wal = true;
         sign(own, ha);
     }

@@ -6,7 +6,9 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "base/words.h"
 #include "ha/leader/leader.h"
+#include "ha/wal_loss.h"
 
 #define PLEDGE_GRACE_MS      100 /* For the rest, when a majority has pledged. */
 #define OLD_PRIMARY_AGAIN_MS 60000
@@ -169,6 +171,13 @@ static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *re
         return; /* Then it needs the time. */
     }
     command.cover = sync_describe_proof(ha, node, command.proof, sizeof command.proof);
+    if (wal_loss_divides_from_served(ha, status)) {
+        command.cover = CLUSTER_COVER_NONE; /* Each proof rests on positions. */
+        text_print(
+            command.proof, sizeof command.proof,
+            WORDS_PROOF_NONE "\"%s\" has other WAL than \"%s\", because a primary had lost some",
+            ha_name(ha, node), ha->cluster.served.name);
+    }
     if (leader_propose(ha, &command)) {
         leader_say_no_grant(ha, "");
         ha_note(

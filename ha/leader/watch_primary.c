@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/leader/leader.h"
+#include "ha/wal_loss.h"
 
 #define CATCH_UP_MS       150  /* A standby that has not yet all of a dead primary's WAL ... */
 #define CATCH_UP_LEAST_MS 60   /* ... and its word that nothing comes in any more. */
@@ -598,7 +599,10 @@ void watch_primary_tick(struct ha *ha)
         if (ha->leader.handover_ms == 0) {
             ha->leader.handover_ms = ha->now_ms;
         }
-        if (leader_stopped_as_planned(ha) && leader_may_hand_over(ha) &&
+        if (wal_loss_is_overruled(ha)) {
+            leader_revoke(ha, "failover asked for, because a primary had lost WAL");
+        } else if (
+            leader_stopped_as_planned(ha) && leader_may_hand_over(ha) &&
             leader_why_unfit(ha) == NULL && !grantee->lost_wal) {
             after_planned_stop(ha, grantee, &grantee->stopped);
         } else {

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "ha/member/member.h"
 #include "ha/request.h"
+#include "ha/wal_loss.h"
 
 void pause_done(struct ha *ha, const struct pg_action_done *done)
 {
@@ -170,7 +171,8 @@ static bool is_left_alone(const struct ha *ha)
         return ha->dynamic.pause && (!ha->done.was_stopped || facts->data != PG_DATA_VALID);
     }
     return pause_has_primary(ha) && ha->done.followed_epoch == ha->cluster.epoch &&
-           ha->done.followed.node == cascade_choose(ha);
+           ha->done.followed.node == cascade_choose(ha) && facts->conninfo_set &&
+           !wal_loss_bars_stream(ha);
 }
 
 /* The node that an operator has named gets what the stopped primary has not sent. */

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/member/member.h"
+#include "ha/wal_loss.h"
 #include "pgctl/record.h"
 #include "pgfiles/position.h"
 
@@ -722,6 +723,7 @@ void postgres_tick(struct ha *ha)
     sync_tell(ha);
     end_overtaken(ha);
     unguarded_tick(ha);
+    wal_loss_tick(ha);
     damage_tick(ha);
     supply_tick(ha);
     copies_tick(ha);

@@ -9,6 +9,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "ha/member/member.h"
+#include "ha/wal_loss.h"
 
 /* A stream can end inside a record, but only where a page ends. No page is smaller than this. */
 #define PAGE_BYTES_MIN 1024
@@ -178,6 +179,9 @@ bool snapshot_forbids_reads(const struct ha *ha)
     const struct cluster_grant *writer = find_writer(ha);
     struct pg_action action;
 
+    if (wal_loss_holds(ha)) {
+        return true;
+    }
     if (writer == NULL) {
         return false;
     }

@@ -15,6 +15,7 @@
 #include "ha/member/member.h"
 #include "ha/rules/rejoin.h"
 #include "ha/rules/rejoin_plan.h"
+#include "ha/wal_loss.h"
 
 #define REINIT_MS         5000  /* By then commits wait for another standby, if there is one. */
 #define STRANDED_MS       3000  /* An action that waits for a node that is primary no more. */
@@ -74,6 +75,9 @@ static uint64_t find_shared(const struct ha *ha)
     if (facts->data != PG_DATA_VALID || facts->record.data_dir_id == 0 ||
         ha->cluster.last.epoch == 0 || datadir_has(ha, FLAW_UNUSED_INITDB)) {
         return 0;
+    }
+    if (wal_loss_holds(ha)) {
+        return facts->wal_end.lsn > facts->record.wal_loss.lsn ? facts->record.wal_loss.lsn : 0;
     }
     if (datadir_has(ha, FLAW_DIVERGED)) {
         return facts->wal_end.lsn > ha->done.strayed_lsn ? ha->done.strayed_lsn : 0;
@@ -394,6 +398,25 @@ static const struct ha_status *leader_of_our_epoch(const struct ha *ha)
     return leader != NULL && leader->log_epoch == ha->cluster.epoch ? leader : NULL;
 }
 
+/* Files that have kept what the primary has lost run as a standby, so that an operator can read
+ * them, and name them in a failover. */
+static void stay_apart(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    if (facts->run != PG_RUN_STOPPED && facts->conninfo_set) {
+        action_start(
+            ha, (struct pg_action){.kind = PG_ACTION_CUT},
+            wal_loss_holds(ha)
+                ? "a primary has lost WAL"
+                : "the primary was stopped in a pause, and its WAL is checked first");
+    } else if (
+        facts->run == PG_RUN_STOPPED && postgres_is_measured(ha) && wal_loss_holds(ha) &&
+        !datadir_has(ha, FLAW_RESET)) {
+        standby_start(ha, NULL, "without following the primary");
+    }
+}
+
 static void follow(struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -461,6 +484,10 @@ static void follow(struct ha *ha)
     if (facts->run == PG_RUN_UP && copies_begin_restart(ha)) {
         action_stop_server(
             ha, PG_STOP_FAST, "it needs a restart to load its copies of logical slots");
+        return;
+    }
+    if (wal_loss_bars_stream(ha)) {
+        stay_apart(ha);
         return;
     }
     switch (facts->run) {

@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/member/member.h"
+#include "ha/wal_loss.h"
 
 /* Replay of more than this takes about as long as a start on the same node. */
 #define TAIL_BYTES_MAX (UINT64_C(16) << 20)
@@ -40,7 +41,7 @@ static bool is_ready(const struct ha *ha)
     return ha->cluster.phase == CLUSTER_SERVING && facts->run == PG_RUN_UP && facts->sql_ok &&
            facts->in_recovery && !facts->mute && !facts->replay_paused && !facts->replay_delayed &&
            !ha->settings.nofailover && !facts->record.forked &&
-           postgres_marker(ha) == ha->cluster.epoch;
+           postgres_marker(ha) == ha->cluster.epoch && !wal_loss_holds(ha);
 }
 
 static bool can_fetch(const struct ha *ha)

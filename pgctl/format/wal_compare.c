@@ -36,6 +36,23 @@ static bool matches_checksum(const uint8_t *record, uint32_t bytes)
     return crc32c(crc, record, RECORD_CRC_OFFSET) == read_word(&record[RECORD_CRC_OFFSET]);
 }
 
+bool wal_has_no_predecessor(const uint8_t *segment, uint64_t lsn, uint32_t size_bytes)
+{
+    static const uint8_t none[sizeof(uint64_t)] = {0};
+    const uint8_t *record = &segment[WAL_HEADER_BYTES_MAX];
+    uint32_t bytes;
+
+    if (size_bytes < WAL_HEADER_BYTES_MAX + WAL_RECORD_BYTES_MIN ||
+        !wal_page_is_used(segment, lsn, size_bytes) ||
+        wal_page_read_header(segment).rest_bytes != 0) {
+        return false;
+    }
+    bytes = read_word(record);
+    return bytes >= WAL_RECORD_BYTES_MIN && bytes <= size_bytes - WAL_HEADER_BYTES_MAX &&
+           memcmp(&record[RECORD_PREVIOUS_OFFSET], none, sizeof none) == 0 &&
+           matches_checksum(record, bytes);
+}
+
 /* Another record begins behind the same one. It may be too long for a look at its checksum, but
  * damage would not spare the field between these two. */
 static bool is_rival(const uint8_t *record, const uint8_t *other)

@@ -31,4 +31,8 @@ static inline bool wal_has_diverged(const struct wal_comparison *comparison)
 /* False for a page of a recycled segment, and for one behind a switch of the segment. */
 bool wal_page_is_used(const uint8_t *page, uint64_t lsn, uint32_t size_bytes);
 
+/* True if the segment at `lsn` begins with a record that names no record before it. Only initdb and
+ * pg_resetwal write such a record. `segment` has its first `size_bytes`. */
+bool wal_has_no_predecessor(const uint8_t *segment, uint64_t lsn, uint32_t size_bytes);
+
 #endif

@@ -352,6 +352,11 @@ void local_mark_forked(struct local *local)
                "that writes to the same archive");
 }
 
+void local_note_wal_loss(struct local *local, const struct pg_wal_loss *loss)
+{
+    record_note_wal_loss(local, loss);
+}
+
 /* --- Life. --- */
 
 static void on_timer_closed(uv_handle_t *handle)

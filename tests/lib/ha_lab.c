@@ -784,6 +784,9 @@ static void take_update(struct lab *lab, struct lab_node *node)
         }
     }
     pg->facts.record.forked |= update->mark_forked;
+    if (update->wal_loss.wall_ms != 0) {
+        pg->facts.record.wal_loss = update->wal_loss;
+    }
     node->left |= update->left;
     node->starts_over |= update->start_over;
     node->fatal |= update->fatal;

@@ -1,11 +1,15 @@
 #include "pgctl/local/service/record_uv.h"
 
+#include "base/act.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/record.h"
+
+#define RETRY_MS 1000
 
 LOCAL_STATE(records);
 
@@ -89,6 +93,40 @@ void watch_mark_forked(struct local *local, const char *why)
         why);
     record.forked = record.fork_has_data = true;
     write_record(local, &record);
+}
+
+static void tell_wal_loss(struct local *local, struct job *job)
+{
+    static const char *const text = "the primary has lost WAL, as after pg_resetwal or a return to "
+                                    "an old copy, so it may lack commits";
+
+    if (job->status != STATUS_OK) {
+        log_warning("could not record that the primary has lost WAL: %s", job->err.text);
+    } else if (job->record.wal_loss.is_kept) {
+        log_error("%s; this replica keeps its data, and does not follow it", text);
+    } else {
+        log_error("%s; `list` shows how to continue", text);
+        act_record(ACT_WAL, "%s", text);
+        local->facts.old_copy_wall_ms = job->record.wal_loss.wall_ms;
+        local_flush(local);
+    }
+}
+
+void record_note_wal_loss(struct local *local, const struct pg_wal_loss *loss)
+{
+    struct job *job;
+
+    if (local->record.data_dir_id == 0 || local->record.partial || local->busy || local->closing ||
+        local->record.wal_loss.wall_ms == loss->wall_ms ||
+        time_since(clock_boot_ms(), local->records->loss_written_ms) < RETRY_MS) {
+        return;
+    }
+    local->records->loss_written_ms = clock_boot_ms();
+    job = job_new(local, work_write_record, tell_wal_loss);
+    job->record = local->record;
+    job->record.wal_loss = *loss;
+    record_begin(job);
+    job_submit(job);
 }
 
 void record_note_doubt(struct local *local, enum pg_doubt doubt, uint32_t oid)

@@ -9,6 +9,7 @@
 
 /* What is known of the record, beside local->record. */
 struct records {
+    uint64_t loss_written_ms; /* When record_note_wal_loss() last tried to write. */
     bool has_record;
     bool is_left_behind;  /* The record is to say so. */
     uint32_t record_jobs; /* How many jobs write the record. */
@@ -29,6 +30,8 @@ void watch_note_epoch(struct local *local, struct pg_position end);
 /* Notes in the record that these files have WAL which no other server has. While an action runs, it
  * does nothing. The caller will find the same again later. */
 void watch_mark_forked(struct local *local, const char *why);
+/* Writes this loss into the record. While an action runs, nothing happens. */
+void record_note_wal_loss(struct local *local, const struct pg_wal_loss *loss);
 /* Notes there that these files may have wrong rows. No action may run. */
 void record_note_doubt(struct local *local, enum pg_doubt doubt, uint32_t oid);
 /* Takes that note away. No action may run. */

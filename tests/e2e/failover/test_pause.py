@@ -160,8 +160,12 @@ def test_no_replica_follows_an_old_copy_of_the_primary(lab):
             return lab.sql(name, "SELECT count(*) FROM past_the_replicas") == [(10000,)]
         return False
 
+    lab.wait_for(lambda: "primary_lost_wal" in str(lab.rest(primary, "/cluster")[1]["findings"]),
+                 "the finding")
+    for name in replicas:
+        assert lab.sql(name, "SELECT count(*) FROM undone") == [(1000,)]
+        lab.ctl("reinit", "demo", name, "--force", "--wait")
     lab.wait_for(lambda: all(map(has_caught_up, replicas)), "both have what it wrote")
-    assert "old_copy_started" in str(lab.rest(primary, "/cluster")[1]["findings"])
     assert lab.primary() == primary
     lab.patch_config({"postgresql": {"remove_data_directory_on_diverged_timelines": None}})
 
