@@ -14,7 +14,7 @@ static archive_end *const ends[ARCHIVE_LANES] = {
     [ARCHIVE_LANE_WATCH] = archive_end_watch,       [ARCHIVE_LANE_STOP] = archive_end_stop,
     [ARCHIVE_LANE_PAUSE] = archive_end_pause,       [ARCHIVE_LANE_SERVICE] = archive_end_service,
     [ARCHIVE_LANE_LAST_WAL] = archive_end_last_wal, [ARCHIVE_LANE_OVERFLOW] = archive_end_overflow,
-    [ARCHIVE_LANE_FULL] = archive_end_full,
+    [ARCHIVE_LANE_FULL] = archive_end_full,         [ARCHIVE_LANE_RETAIN] = archive_end_retain,
 };
 
 static void end_task(const struct archive_turn *turn, const struct archive_event *event)
@@ -109,6 +109,7 @@ void archive_step(
     memset(update, 0, offsetof(struct archive_update, tasks)); /* The counts cover the rest. */
     take_event(&turn, event);
     archive_tend_last_wal(&turn);
+    archive_tend_retain(&turn);
     archive_keep_note(&turn, event->kind == ARCHIVE_STATUS && !turn.facts->is_in_haste);
     update->note = archive->note;
 }

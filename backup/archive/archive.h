@@ -41,6 +41,7 @@ struct archive_facts {
     /* The server. */
     uint64_t start_id;             /* Each start has another one. It stays when the server ends. */
     struct pg_position position;   /* The end of its flushed WAL. */
+    uint64_t end_lsn;              /* The same, or that of its files while it is not known. */
     bool is_primary;               /* It is writable. */
     bool was_primary;              /* It is gone, and has ended as a primary. */
     bool is_gone;                  /* No process of it is left. */
@@ -59,6 +60,7 @@ struct archive_facts {
     bool has_settled_files; /* The control file says where the next recovery begins. */
 
     /* The settings. */
+    uint64_t keep_bytes; /* wal_keep_size, without ARCHIVE_KEEP. */
     bool has_auto_backup;
     bool are_backups_off;     /* Nobody asks for backups. A wrong value does not count. */
     bool allows_gap;          /* auto_backup.allow_gap */
@@ -113,6 +115,7 @@ struct archive_event {
 
     struct pg_position file; /* NEWS: `note.oldest` of the primary; none if it is not writable. */
     bool primary_serves;     /* NEWS: it is writable. */
+    const char *gap;         /* NEWS: archive_told_gap() of the primary; NULL counts as "". */
 };
 
 /* The marks of files from before the new timeline that become ".done" before a promotion. */
@@ -195,6 +198,12 @@ void archive_step(
 /* The newest file that the archive will never get, or may lack; "": there is none. It counts until
  * a later backup. */
 const char *archive_gap(const struct archive *archive);
+/* The gap that a primary tells the others, so that its successor knows it too. */
+const char *archive_told_gap(const struct archive *archive);
+
+/* A server may remove WAL as soon as it runs. So before its start the caller sends ARCHIVE_TICK
+ * until this is true. */
+bool archive_may_start(const struct archive *archive);
 
 /* What the running action waits for, so that people can be told. */
 enum archive_wait {

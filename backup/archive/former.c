@@ -125,6 +125,11 @@ bool archive_lacks_primary(const struct archive_turn *turn)
            (turn->archive->keeping.is_primary_away && !turn->facts->is_standby_cluster);
 }
 
+bool archive_is_unheard(const struct archive_turn *turn)
+{
+    return time_has_lasted(turn->archive->former.unheard_ms, UNHEARD_MS, turn->now_ms);
+}
+
 void archive_tend_former(const struct archive_turn *turn)
 {
     struct archive *archive = turn->archive;
@@ -159,8 +164,6 @@ void archive_judge_former(
     const struct archive_turn *turn, const struct archive_archiver *archiver,
     struct archive_topic *found)
 {
-    const uint64_t unheard_ms = turn->archive->former.unheard_ms;
-
     if (turn->facts->is_primary || archive_runs(turn->facts, PG_ACTION_PROMOTE)) {
         return; /* The answer is from before the promotion. */
     }
@@ -170,7 +173,7 @@ void archive_judge_former(
         return; /* The marks alone say nothing about the archive. */
     } else if (archive_lacks_primary(turn)) {
         archive_add_finding(found, FINDING_OLD_WAL_WAITS, "");
-    } else if (time_has_lasted(unheard_ms, UNHEARD_MS, turn->now_ms)) {
+    } else if (archive_is_unheard(turn)) {
         archive_add_finding(found, FINDING_OLD_WAL_UNARCHIVED, "");
     }
 }

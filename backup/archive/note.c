@@ -1,6 +1,6 @@
 /*
  * The note: the oldest file that the archive may lack, and the newest one that it has lost. The
- * primary tells the first to all nodes, and each node stores it, so it outlasts any primary. It
+ * primary tells both to all nodes, and each node stores them, so they outlast any primary. The note
  * lags a little. So the archive may have the first files already, and refuse them.
  */
 #include <string.h>
@@ -9,7 +9,8 @@
 #include "base/text.h"
 #include "base/time.h"
 
-#define RETRY_MS 5000
+#define RETRY_MS       5000
+#define HISTORY_DIGITS 8 /* Each name of a file of WAL begins with its timeline. */
 
 /* A standby has removed WAL that is this far behind it, unless wal_keep_size is unusually large. */
 #define FAIL_BACK_BYTES (UINT64_C(1) << 30)
@@ -40,6 +41,12 @@ void archive_set_oldest(const struct archive_turn *turn, struct pg_position olde
 const char *archive_gap(const struct archive *archive)
 {
     return archive->note.gap;
+}
+
+/* A gap in the other site's WAL must hold up no demotion, on whichever node. */
+const char *archive_told_gap(const struct archive *archive)
+{
+    return archive->keeping.is_foreign ? "" : archive->note.gap;
 }
 
 void archive_note_gap(const struct archive_turn *turn, const char *name)
@@ -83,6 +90,17 @@ bool archive_has_given_up(const struct archive_turn *turn)
 
 /* --- What the other nodes and a change of role do to it. --- */
 
+/* Only the primary sees the backup that ends a gap. */
+static void take_gap(const struct archive_turn *turn, const char *gap)
+{
+    struct archive *archive = turn->archive;
+    const bool is_name = gap != NULL && strspn(gap, "0123456789ABCDEF") >= HISTORY_DIGITS;
+
+    text_copy_cut(
+        archive->keeping.heard_gap, sizeof archive->keeping.heard_gap, is_name ? gap : "");
+    memcpy(archive->note.gap, archive->keeping.heard_gap, sizeof archive->note.gap);
+}
+
 void archive_take_news(const struct archive_turn *turn, const struct archive_event *event)
 {
     struct archive *archive = turn->archive;
@@ -94,6 +112,7 @@ void archive_take_news(const struct archive_turn *turn, const struct archive_eve
         return;
     }
     archive_set_oldest(turn, event->file);
+    take_gap(turn, event->gap);
     archive->note.owes_last_wal = false;
     if (!had_successor) {
         archive_look_soon(turn); /* What was said about the WAL that waits here is outdated. */
@@ -121,8 +140,9 @@ void archive_age_note(const struct archive_turn *turn)
     } else if (facts->action.kind == PG_ACTION_PROMOTE && facts->action.leaves_site) {
         archive->keeping.is_foreign = true;
     }
-    /* A replica does not see the backup that ends the gap. */
-    if (is_replica || archive->backlog.is_unused) {
+    /* No primary will tell these replicas when the gap has ended. */
+    if ((is_replica && (facts->follows_site || archive_is_unheard(turn))) ||
+        archive->backlog.is_unused) {
         archive->note.gap[0] = '\0';
     }
     if (facts->is_primary) {
@@ -189,6 +209,7 @@ static void take_stored(const struct archive_turn *turn, struct archive_note sto
     /* After a clone there is no note, and a switchover may come before the next news. */
     if (archive_has_successor(archive) && !turn->facts->is_primary) {
         archive->note.oldest = archive->keeping.heard;
+        memcpy(archive->note.gap, archive->keeping.heard_gap, sizeof archive->note.gap);
     }
 }
 

@@ -189,6 +189,9 @@ static void judge(const struct archive_turn *turn, const struct room_look *look)
         is_primary && look->slot.lsn < look->kept_lsn &&
         is_worthwhile(look, look->waiting_lsn, find_waiting_end(look, look->kept_lsn));
 
+    if (shortage.is_near && is_primary && archive_stop_retaining(turn)) {
+        return; /* Only the next look shows what keeps the rest. */
+    }
     if (!shortage.is_near) {
         overflow->most_room_bytes = 0;
         overflow->last_checkpoint_ms = 0;

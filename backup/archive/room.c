@@ -14,7 +14,9 @@
 #define FALLING_MS     500
 #define LEAST_SEGMENTS 4
 #define AMPLE_BYTES    (UINT64_C(2) << 30) /* A tenth of a large volume would be far too much. */
-#define BURST_PARTS    8 /* This part of the least room is for a burst that no pace shows yet. */
+#define BURST_PARTS    8  /* This part of the least room is for a burst that no pace shows yet. */
+#define LOW_PERCENT    15 /* The finding disk_low stands below both of these. */
+#define LOW_BYTES      (UINT64_C(100) << 30)
 
 /* --- One look --- */
 
@@ -123,6 +125,16 @@ uint64_t room_short_bytes(const struct room_trend *trend, const struct room_look
 {
     return u64_min(
         u64_max(room_least_bytes(look), trend->growth_per_second * SHORT_SECONDS),
+        look->total_bytes / 3);
+}
+
+/* A standby cannot force a restartpoint. It frees nothing before the primary's next checkpoint. */
+uint64_t room_reserve_bytes(const struct room_trend *trend, const struct room_look *look)
+{
+    const uint64_t low_bytes = u64_min(look->total_bytes / 100 * LOW_PERCENT, LOW_BYTES);
+
+    return u64_min(
+        low_bytes + u64_max(look->cycle_bytes, trend->fall_per_second * SHORT_SECONDS),
         look->total_bytes / 3);
 }
 

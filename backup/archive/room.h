@@ -15,6 +15,7 @@ struct room_slot {
 struct room_look {
     uint32_t segment_bytes;
     uint64_t written_lsn;
+    uint64_t cycle_bytes;       /* max_wal_size. The caller sets it. */
     uint64_t kept_lsn;          /* wal_keep_size or recovery keeps all WAL from here on. */
     struct room_slot down_slot; /* The oldest slot of a member that is down. */
     struct room_slot slot;      /* The oldest of the other slots. */
@@ -66,6 +67,9 @@ uint64_t room_least_bytes(const struct room_look *look);
 
 /* The room is short below this: the waiting WAL would take it within a minute. */
 uint64_t room_short_bytes(const struct room_trend *trend, const struct room_look *look);
+
+/* WAL that is only kept in case of a failover must leave this much room. */
+uint64_t room_reserve_bytes(const struct room_trend *trend, const struct room_look *look);
 
 /* Less room than this would not outlast a checkpoint, if the last one took `checkpoint_ms`. */
 uint64_t room_last_bytes(

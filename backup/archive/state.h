@@ -19,6 +19,7 @@ struct archive_keeping {
     bool is_foreign;          /* The backlog and its gap are from the time as a standby cluster. */
     struct pg_position heard; /* `oldest` of the primary, if that is another node and archives. */
     bool is_primary_away;     /* The last news was of no writable primary. */
+    char heard_gap[WAL_SEGMENT_NAME_SIZE]; /* That of the last writable primary. */
 };
 
 /* backlog.c */
@@ -125,6 +126,15 @@ struct archive_overflow {
     uint64_t last_checkpoint_ms;  /* ... and the one before it. */
 };
 
+/* retain.c */
+struct archive_retain {
+    uint64_t bytes;     /* Of the last ARCHIVE_KEEP that has succeeded. */
+    uint64_t failed_ms; /* When the last one has failed; 0: it has not. */
+    uint64_t measured_ms;
+    struct room_trend trend;
+    bool is_short; /* The disk has no room for the WAL that the archive lacks now. */
+};
+
 /* full.c */
 struct archive_full {
     uint64_t measured_ms;
@@ -143,6 +153,7 @@ struct archive {
     struct archive_last_wal last_wal;
     struct archive_overflow overflow;
     struct archive_full full;
+    struct archive_retain retain;
 };
 
 /* One call of archive_step(). */
@@ -213,6 +224,8 @@ archive_end archive_end_partial;
 void archive_send_former(const struct archive_turn *turn);
 /* True if this standby knows of no primary that could take its WAL over. */
 bool archive_lacks_primary(const struct archive_turn *turn);
+/* True if it follows a primary that has told of no archiving for some seconds. */
+bool archive_is_unheard(const struct archive_turn *turn);
 void archive_tend_former(const struct archive_turn *turn);
 /* For a standby on which segments wait: does what is due, and adds the finding that is true. */
 void archive_judge_former(
@@ -267,6 +280,14 @@ bool archive_allows_gap(const struct archive_facts *facts);
 void archive_tend_overflow(const struct archive_turn *turn);
 void archive_forget_overflow(const struct archive_turn *turn);
 archive_end archive_end_overflow;
+
+/* --- retain.c --- */
+
+/* After each event, even if no server runs. */
+void archive_tend_retain(const struct archive_turn *turn);
+/* The disk is short of room. True while wal_keep_size is still raised. */
+bool archive_stop_retaining(const struct archive_turn *turn);
+archive_end archive_end_retain;
 
 /* --- full.c --- */
 

@@ -30,6 +30,7 @@ enum archive_lane {
     ARCHIVE_LANE_LAST_WAL,
     ARCHIVE_LANE_OVERFLOW,
     ARCHIVE_LANE_FULL,
+    ARCHIVE_LANE_RETAIN,
     ARCHIVE_LANES,
 };
 
@@ -62,6 +63,9 @@ enum archive_task_kind {
     ARCHIVE_PAUSE_ARCHIVER,
     /* Puts archive_command back into the files, and has the server read it if one runs. */
     ARCHIVE_RESUME_ARCHIVER,
+    /* Makes wal_keep_size at least `bytes`, for the running server and for each later start. With
+     * 0 only the settings count again, as they do for a new daemon. */
+    ARCHIVE_KEEP,
 
     /* --- Files in pg_wal. --- */
 
@@ -90,7 +94,7 @@ enum archive_task_kind {
 
     /* --- The room for WAL. --- */
 
-    /* Gives `room`, from the server's wal_keep_size and slots, and from pg_wal. */
+    /* Gives `room`, from the server's settings and slots, and from pg_wal. */
     ARCHIVE_MEASURE,
     /* The same without the server. Only recovery and the slots of users count as keeping WAL. */
     ARCHIVE_MEASURE_FULL,

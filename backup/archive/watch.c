@@ -119,6 +119,9 @@ static void find_gap(const struct archive_turn *turn, struct archive_topic *foun
 {
     const char *gap = turn->archive->note.gap;
 
+    if (turn->facts->follows && !turn->facts->is_primary) {
+        return; /* Its primary reports it. */
+    }
     if (turn->facts->allows_gap && archive_has_given_up(turn)) {
         archive_add_finding(found, FINDING_WAL_GIVEN_UP, gap);
     } else if (gap[0] != '\0') {

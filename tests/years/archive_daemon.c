@@ -48,6 +48,8 @@ static struct archive_facts collect_facts(const struct fake_node *node)
         .control_timeline = node->redo_timeline,
         .start_id = node->start_id,
         .position = node->at,
+        .end_lsn = node->at.lsn,
+        .keep_bytes = bytes_of(site.kept_segments),
         .is_primary = node->role == ROLE_PRIMARY,
         .was_primary = node->role == ROLE_DOWN && node->was_primary,
         .is_gone = node->role == ROLE_DOWN,
@@ -72,6 +74,11 @@ static struct archive_facts collect_facts(const struct fake_node *node)
 
 /* --- Updates --- */
 
+static bool is_inherited(const struct fake_node *node, struct pg_position gap)
+{
+    return gap.timeline == node->heard_gap.timeline && gap.lsn == node->heard_gap.lsn;
+}
+
 static void take_note(struct fake_node *node, const struct archive_note *note)
 {
     struct daemon *daemon = daemon_of(node);
@@ -86,7 +93,7 @@ static void take_note(struct fake_node *node, const struct archive_note *note)
         fail("%s notes the gap \"%s\", which is no file", node->name, note->gap);
     }
     node->shown.gap = gap;
-    if (gap.timeline != 0) {
+    if (gap.timeline != 0 && !is_inherited(node, gap)) {
         check_gap(node, gap);
         pulse_quicken();
     }
@@ -289,6 +296,11 @@ static void send_news(struct fake_node *node)
     if (primary != NULL && primary != node && primary->has_daemon && !is_cut(node)) {
         event.file = primary->shown.oldest;
         event.primary_serves = true;
+        event.gap = archive_told_gap(&daemon_of(primary)->core);
+        if (event.file.timeline != 0 && !is_inherited(node, primary->shown.gap)) {
+            node->heard_gap = primary->shown.gap;
+            node->heard_gap_ms = now_ms();
+        }
         node->has_heard |= event.file.timeline != 0 && node->role == ROLE_STANDBY &&
                            now_ms() > node->changed_ms + 2 * SECOND;
     }
@@ -307,10 +319,20 @@ void archive_daemon_look(struct fake_node *node)
     }
 }
 
+void archive_daemon_prepare_start(struct fake_node *node)
+{
+    if (node->has_daemon) {
+        archive_daemon_send(node, ARCHIVE_TICK);
+        (void)archive_daemon_run(node);
+    }
+}
+
 void archive_daemon_start(struct fake_node *node)
 {
     *daemon_of(node) = (struct daemon){.wake_ms = NEVER};
     node->has_daemon = true;
+    node->daemon_ms = now_ms();
+    node->raised_bytes = 0;
     node->refused_ms = 0;
     node->changed_ms = now_ms();
     node->archiver.is_paused = false; /* It writes the settings anew. */
@@ -323,6 +345,9 @@ void archive_daemon_end(struct fake_node *node)
         push_kill(&daemon_of(node)->lanes[i].push);
     }
     node->has_daemon = false;
+    if (now_ms() < node->heard_gap_ms + SECOND) {
+        node->heard_gap = (struct pg_position){0}; /* It may not have stored that. */
+    }
     node->lost_ms = now_ms();
     node->shown = (struct shown){.count = 0};
     pulse_quicken();

@@ -39,4 +39,7 @@ struct wal_name archive_tasks_name(const struct archive_task *task);
 /* The same for the tasks about the room for WAL. */
 struct archive_result room_tasks_run(struct fake_node *node, const struct archive_task *task);
 
+/* The server is about to start. */
+void archive_daemon_prepare_start(struct fake_node *node);
+
 #endif

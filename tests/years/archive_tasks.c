@@ -101,7 +101,7 @@ static struct archive_result ask(const struct fake_node *node, const struct arch
         .is_standby = node->role == ROLE_STANDBY,
         .command = find_command(node),
         .command_hash = (uint32_t)find_command(node),
-        .keep_bytes = bytes_of(site.kept_segments),
+        .keep_bytes = kept_bytes(node),
         .archived_count = archiver->archived_count,
         .fails = archiver->has_failed,
         .failed_just_now = archiver->failed_ms != 0 && now_ms() < archiver->failed_ms + 5 * SECOND,
@@ -285,6 +285,10 @@ struct archive_result archive_tasks_run(struct fake_node *node, const struct arc
         return set_pause(node, true);
     case ARCHIVE_RESUME_ARCHIVER:
         return set_pause(node, false);
+    case ARCHIVE_KEEP:
+        tally("daemon: it changes wal_keep_size");
+        node->raised_bytes = task->bytes;
+        return done;
     case ARCHIVE_FIND_BACKLOG:
         return find_backlog(node, task);
     case ARCHIVE_QUEUE:

@@ -88,6 +88,18 @@ bool check_has_debts(void)
     return debt_count > 0;
 }
 
+bool check_is_owed(struct wal_name name)
+{
+    return find(name) != NULL && check_is_served(name);
+}
+
+bool check_is_excused(struct wal_name name)
+{
+    const struct debt *debt = find(name);
+
+    return debt != NULL && debt->excuse != NULL;
+}
+
 bool check_has_backlog(void)
 {
     for (uint32_t i = 0; i < debt_count; i++) {
@@ -247,6 +259,10 @@ static void judge_planned_loss(const struct fake_node *node, struct debt *debt)
 
 void check_promotion(struct fake_node *node, bool is_planned)
 {
+    if (node->heard_gap.timeline != 0) {
+        tally("check: the next primary goes on telling of a gap");
+        (void)check_remember_gap(node, node->heard_gap);
+    }
     for (uint32_t i = debt_count; i > 0; i--) {
         struct debt *debt = &debts[i - 1];
 

@@ -13,6 +13,10 @@ void check_owe(struct wal_name name);
 void check_forgive_all(void);
 /* Some file is neither archived nor in a gap. */
 bool check_has_debts(void);
+/* This one is. */
+bool check_is_owed(struct wal_name name);
+/* A daemon has taken this such file for archived, and could not know better. */
+bool check_is_excused(struct wal_name name);
 /* One of them is a history, or from an earlier timeline. */
 bool check_has_backlog(void);
 /* The line of timelines that leads to the present has this file. */
@@ -57,6 +61,8 @@ void check_note_fall(void);
 void check_give_up(const struct fake_node *node, const struct wal_file *file);
 /* It is about to move the slot of this member. */
 void check_slot_move(const struct fake_node *node, const struct fake_node *member);
+/* A checkpoint or a restartpoint is about to remove this segment. */
+void check_recycling(const struct fake_node *node, const struct wal_file *file);
 /* It is about to remove this segment from a full disk. */
 void check_removal(const struct fake_node *node, const struct wal_file *file);
 void check_full_disk(const struct fake_node *node);

@@ -130,8 +130,7 @@ static bool may_forget(const struct fake_node *node, const struct told *told)
         return node->shown.gap.timeline == 0;
     }
     if ((site.primary != NULL && site.primary != node) || node->data_dir_id != told->data_dir_id) {
-        tally("excuse: a gap is no finding any more after a change of primary");
-        return true;
+        return true; /* See check_promotion(). */
     }
     if (node->wal.backup.timeline != 0 && lies_behind(node->wal.backup, told->gap)) {
         tally("excuse: a clone, or a backup that fails at its end, ends the finding of a gap");

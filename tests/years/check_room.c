@@ -28,6 +28,12 @@ static bool is_warned(const struct fake_node *node)
 
 void check_watch_room(void)
 {
+    EACH_NODE (node) {
+        const bool has_caught_up = node->shown.oldest.lsn + SEGMENT_BYTES > node->at.lsn;
+
+        node->was_short = (node->was_short && !has_caught_up) ||
+                          disk_free_segments(node) <= disk_total_segments(node) / 2;
+    }
     if (site.primary != NULL && is_warned(site.primary)) {
         warned_ms = now_ms();
     }
@@ -81,7 +87,7 @@ void check_give_up(const struct fake_node *node, const struct wal_file *file)
     const uint64_t end_lsn = file->name.begin.lsn + SEGMENT_BYTES;
 
     check_need(node, "WAL");
-    if (end_lsn > slots_oldest_lsn(node) || end_lsn + bytes_of(site.kept_segments) > node->at.lsn) {
+    if (end_lsn > slots_oldest_lsn(node) || end_lsn + kept_bytes(node) > node->at.lsn) {
         fail("%s is given up, and stays on the disk all the same", wal_print(file->name));
     }
     if (makes_progress(node)) {
@@ -102,6 +108,24 @@ void check_slot_move(const struct fake_node *node, const struct fake_node *membe
     check_need(node, "a slot");
     if (!is_silent_for(member, node)) {
         fail("%s moves the slot of %s, which is there", node->name, member->name);
+    }
+}
+
+void check_recycling(const struct fake_node *node, const struct wal_file *file)
+{
+    if (!check_is_owed(file->name)) {
+        return;
+    }
+    if (node->was_short) {
+        tally("check: WAL that the archive lacks is removed only after space was short");
+    } else if (!node->has_daemon || now_ms() < node->daemon_ms + 2 * SECOND) {
+        tally("excuse: a node removes WAL that the archive lacks while its daemon is away");
+    } else if (!node->has_heard || check_is_excused(file->name)) {
+        tally("excuse: a node removes WAL of which it has not heard that the archive lacks it");
+    } else {
+        fail(
+            "%s removes %s, which the archive lacks, although its disk has space", node->name,
+            wal_print(file->name));
     }
 }
 

@@ -1,7 +1,7 @@
 /*
  * Checkpoints and restartpoints, which remove old WAL, and the slots that keep it.
  */
-#include "tests/years/nodes.h"
+#include "tests/years/check_archive.h"
 
 #define TIMEOUT_MS   (5 * MINUTE) /* checkpoint_timeout */
 #define MAX_SEGMENTS 2            /* So much WAL brings a checkpoint forward. */
@@ -19,7 +19,7 @@ uint64_t slots_oldest_lsn(const struct fake_node *node)
 /* A primary keeps each file that has no ".done", and lets it wait. A standby ignores the marks. */
 static void remove_old_wal(struct fake_node *node)
 {
-    const uint64_t kept_lsn = node->at.lsn - u64_min(node->at.lsn, bytes_of(site.kept_segments));
+    const uint64_t kept_lsn = node->at.lsn - u64_min(node->at.lsn, kept_bytes(node));
     const uint64_t end_lsn =
         segment_lsn(u64_min(u64_min(node->redo_lsn, kept_lsn), slots_oldest_lsn(node)));
     const bool minds_marks = world.cluster.archives && node->role != ROLE_STANDBY;
@@ -31,6 +31,7 @@ static void remove_old_wal(struct fake_node *node)
             continue;
         }
         if (!minds_marks || file->mark == MARK_DONE) {
+            check_recycling(node, file);
             wal_remove(node, file);
         } else if (file->mark == MARK_NONE) {
             tell("%s: a checkpoint lets %s wait", node->name, wal_print(file->name));

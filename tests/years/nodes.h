@@ -106,8 +106,13 @@ struct fake_node {
     struct pg_wal wal;
     struct archiver archiver;
 
-    uint64_t cloned_lsn; /* It has never had the WAL before this position. */
-    bool has_heard;      /* It has had time to note what the archive lacks for this directory. */
+    uint64_t cloned_lsn;   /* It has never had the WAL before this position. */
+    bool has_heard;        /* It has had time to note what the archive lacks for this directory. */
+    uint64_t raised_bytes; /* Its daemon has raised wal_keep_size to this. */
+    uint64_t daemon_ms;    /* That daemon has started then. */
+    bool was_short;        /* Of room, since the archive last had all its WAL. */
+    struct pg_position heard_gap; /* The primary has last told it of this gap, ... */
+    uint64_t heard_gap_ms;        /* ... for the first time then. */
 
     uint32_t redo_timeline;
     uint64_t redo_lsn;
@@ -161,6 +166,12 @@ static inline uint64_t segment_lsn(uint64_t lsn)
 static inline uint64_t bytes_of(uint64_t segments)
 {
     return segments * SEGMENT_BYTES;
+}
+
+/* The wal_keep_size in effect. */
+static inline uint64_t kept_bytes(const struct fake_node *node)
+{
+    return u64_max(bytes_of(site.kept_segments), node->raised_bytes);
 }
 
 static inline bool is_segment(struct wal_name name)

@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "tests/years/archive_daemon.h"
 #include "tests/years/check_archive.h"
 
 struct fake_node nodes[NODE_COUNT] = {{.name = "n1"}, {.name = "n2"}, {.name = "n3"}};
@@ -183,6 +184,7 @@ bool postgres_can_start(const struct fake_node *node)
 void postgres_start(struct fake_node *node, enum role role)
 {
     ASSERT(node->role == ROLE_DOWN);
+    archive_daemon_prepare_start(node);
     node->role = role;
     node->changed_ms = now_ms();
     node->start_id = ++last_id;
@@ -280,6 +282,7 @@ static void begin_directory(struct fake_node *node)
     node->redo_lsn = node->at.lsn;
     node->redo_timeline = node->at.timeline;
     node->has_heard = false;
+    node->heard_gap = (struct pg_position){0};
     node->cloned_lsn = segment_lsn(node->at.lsn);
     for (uint32_t i = 0; i < NODE_COUNT; i++) {
         node->slot_lsns[i] = NEVER;

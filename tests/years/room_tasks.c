@@ -40,7 +40,8 @@ static struct archive_result measure(const struct fake_node *node)
     if (node->role != ROLE_PRIMARY && node->role != ROLE_STANDBY) {
         return (struct archive_result){.outcome = ARCHIVE_FAILED, .why = "there is no server"};
     }
-    room_look_begin(&result.room, SEGMENT_BYTES, node->at.lsn, bytes_of(site.kept_segments));
+    room_look_begin(&result.room, SEGMENT_BYTES, node->at.lsn, kept_bytes(node));
+    result.room.cycle_bytes = bytes_of(2);
     if (node == site.primary) {
         room_look_add_slot(&result.room, "users", site.user_slot_lsn, false);
     }

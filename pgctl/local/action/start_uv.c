@@ -33,6 +33,7 @@
 #include "pgctl/local/action/follow_uv.h"
 #include "pgctl/local/action/promote_uv.h"
 #include "pgctl/local/action/recover_uv.h"
+#include "pgctl/local/archive/runner_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
@@ -624,6 +625,10 @@ void action_start_standby(struct local *local)
         action_cut(local); /* Somebody else has just started it, with the upstream that it had. */
         return;
     }
+    if (!archive_on_starting(local)) {
+        step_poll(local, LOCAL_POLL_MS, action_start_standby);
+        return;
+    }
     if (local->action.renews_id) {
         watch_renew_id(local, after_renewal);
     } else {
@@ -652,6 +657,10 @@ void action_start_primary(struct local *local)
     if (local->facts.run == PG_RUN_UP && local->facts.sql_ok && !local->facts.in_recovery) {
         step_guard(
             local, guard_client_promoted(&local->guard, local->action.epoch, deadline), on_armed);
+        return;
+    }
+    if (!archive_on_starting(local)) {
+        step_poll(local, LOCAL_POLL_MS, action_start_primary);
         return;
     }
     begin_start(local);

@@ -101,7 +101,7 @@ static void submit(const struct archive_work *work, struct room_look look)
         .task = work->task, .shape = archive_shape(work->local), .result.room = look};
     struct job *job = JOB_NEW(work->local, work_on_segments, after_segments, args);
 
-    if (work->task.lane == ARCHIVE_LANE_OVERFLOW) {
+    if (work->task.lane != ARCHIVE_LANE_FULL) {
         job_submit_aside(job);
     } else {
         job_submit(job);
@@ -120,11 +120,13 @@ enum column {
     COLUMN_SLOT, /* NULL in the only row of a server without slots. */
     COLUMN_SLOT_LSN,
     COLUMN_IS_UNREAD,
+    COLUMN_CYCLE_BYTES,
 };
 
 /* A slot that has passed max_slot_wal_keep_size keeps nothing beyond the next checkpoint. */
 static const char what_keeps_wal[] =
-    "SELECT kept, slot_name, restart_lsn, plugin IS NULL AND NOT active"
+    "SELECT kept, slot_name, restart_lsn, plugin IS NULL AND NOT active,"
+    " pg_catalog.pg_size_bytes(pg_catalog.current_setting('max_wal_size'))"
     " FROM pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_keep_size')) AS kept"
     " LEFT JOIN pg_catalog.pg_get_replication_slots() ON restart_lsn IS NOT NULL"
     " AND wal_status OPERATOR(pg_catalog.~) '^(reserved|extended)$'";
@@ -137,6 +139,7 @@ static void take_keepers(struct archive_work *work, const struct sql_result *ans
     room_look_begin(
         &look, local->control.segment_bytes, local->facts.position.lsn,
         strtoull(sql_cell(answer, 0, COLUMN_KEEP_BYTES), NULL, 10));
+    look.cycle_bytes = strtoull(sql_cell(answer, 0, COLUMN_CYCLE_BYTES), NULL, 10);
     for (uint32_t row = 0; row < answer->row_count; row++) {
         const char *name = sql_cell(answer, row, COLUMN_SLOT);
         uint64_t lsn = 0;

@@ -4,8 +4,11 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/number.h"
+#include "base/text.h"
 #include "base/time.h"
 #include "conf/backup.h"
+#include "conf/pgparams.h"
 #include "pgctl/local/archive/tasks_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
@@ -28,6 +31,7 @@ static archive_run *const runs[] = {
     [ARCHIVE_SWITCH_WAL] = archive_run_switch,
     [ARCHIVE_PAUSE_ARCHIVER] = archive_run_pause,
     [ARCHIVE_RESUME_ARCHIVER] = archive_run_pause,
+    [ARCHIVE_KEEP] = archive_run_keep,
     [ARCHIVE_FIND_BACKLOG] = archive_run_on_files,
     [ARCHIVE_QUEUE] = archive_run_on_files,
     [ARCHIVE_FIND_WAITING] = archive_run_on_files,
@@ -83,6 +87,8 @@ static struct archive_facts find_facts(const struct local *local)
 
         .start_id = facts->start_id,
         .position = facts->position,
+        .end_lsn =
+            u64_max(facts->position.lsn, u64_max(facts->wal_end.lsn, facts->control_end.lsn)),
         .is_primary = facts->writable,
         .was_primary = facts->was_primary,
         .is_gone = watch_is_gone(local),
@@ -96,6 +102,7 @@ static struct archive_facts find_facts(const struct local *local)
         .is_full = problem_stands(local, TOPIC_ROOM),
         .has_settled_files = has_settled_files(local),
 
+        .keep_bytes = (uint64_t)pgparams_wal_keep_bytes(local->conf_files->dynamic_parameters),
         .has_auto_backup = dynamic->backup.stanza != NULL,
         .are_backups_off = dynamic->backup.stanza == NULL &&
                            tree_get(dynamic->root, BACKUP_SECTION ".stanza") == NULL,
@@ -163,10 +170,12 @@ static void tell(struct local *local, const struct archive_topic *topic)
 static void take_news(struct local *local, const struct archive_update *update)
 {
     struct pg_position *unarchived = &local->facts.unarchived;
+    const char *gap = archive_told_gap(&local->archiving->core);
 
     if (unarchived->timeline != update->note.oldest.timeline ||
-        unarchived->lsn != update->note.oldest.lsn) {
+        unarchived->lsn != update->note.oldest.lsn || !text_equal(local->facts.archive_gap, gap)) {
         *unarchived = update->note.oldest;
+        text_copy_cut(local->facts.archive_gap, sizeof local->facts.archive_gap, gap);
         local_flush(local);
     }
     for (uint32_t i = 0; i < update->message_count; i++) {
@@ -293,6 +302,7 @@ void archive_on_news(struct local *local, const struct pg_slots *slots)
         local, (struct archive_event){
                    .kind = ARCHIVE_NEWS,
                    .file = slots->unarchived,
+                   .gap = slots->archive_gap,
                    .primary_serves = !slots->is_primary_away});
 }
 
@@ -306,6 +316,12 @@ void archive_on_repaired(struct local *local)
 enum archive_drops archive_on_promoting(struct local *local)
 {
     return step(local, (struct archive_event){.kind = ARCHIVE_PROMOTING});
+}
+
+bool archive_on_starting(struct local *local)
+{
+    feed(local, ARCHIVE_TICK);
+    return archive_may_start(&local->archiving->core);
 }
 
 void archive_on_closing(struct local *local)

@@ -9,6 +9,8 @@
 #include "pgctl/local/local_impl_uv.h"
 
 void archive_on_tick(struct local *local);
+/* Before the files for a start are written. If it returns false, call it again in a moment. */
+bool archive_on_starting(struct local *local);
 void archive_on_status(struct local *local, bool awaits_stanza);
 void archive_on_server_gone(struct local *local);
 void archive_on_news(struct local *local, const struct pg_slots *slots);

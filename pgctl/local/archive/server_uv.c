@@ -272,3 +272,32 @@ void archive_run_pause(struct archive_work *work)
     work->local->conf_files->pauses_archiver = work->task.kind == ARCHIVE_PAUSE_ARCHIVER;
     local_write_files(work->local, after_files);
 }
+
+/* --- ARCHIVE_KEEP --- */
+
+static void after_keep_files(struct local *local, struct job *job)
+{
+    struct archive_work *work = &local->archiving->works[ARCHIVE_LANE_RETAIN];
+
+    if (job->status != STATUS_OK) {
+        local->conf_files->keep_bytes = local->archiving->core.retain.bytes;
+        archive_fail_work(work, job->err.text);
+        return;
+    }
+    local_signal_reload(local);
+    archive_end_work(work, &(struct archive_result){.outcome = ARCHIVE_DONE});
+}
+
+/* Each start writes the files anyway. */
+void archive_run_keep(struct archive_work *work)
+{
+    struct local *local = work->local;
+
+    local->conf_files->keep_bytes = work->task.bytes;
+    if (local->status.server_pid == 0 || local->facts.data != PG_DATA_VALID ||
+        watch_is_recovered_by_hand(local)) {
+        archive_end_work(work, &(struct archive_result){.outcome = ARCHIVE_DONE});
+    } else {
+        local_write_files(local, after_keep_files);
+    }
+}

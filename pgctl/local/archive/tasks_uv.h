@@ -46,6 +46,7 @@ void archive_end_lost_queries(struct local *local);
 archive_run archive_run_ask;
 archive_run archive_run_switch;
 archive_run archive_run_pause; /* PAUSE_ARCHIVER and RESUME_ARCHIVER */
+archive_run archive_run_keep;
 
 /* --- files_uv.c --- */
 

@@ -86,13 +86,11 @@ def test_the_gap_of_an_absent_share_and_a_power_cut_stays_in_view(lab):
         (node.home / "down").touch()
     for _ in range(12):
         lab.sql(old, "INSERT INTO marks VALUES (6); SELECT pg_switch_wal()")
-
-    def is_recycled():
-        for name in (old, *lab.replicas()):
-            lab.sql(name, "CHECKPOINT")
-        return not any((lab.nodes[name].data / "pg_wal" / lost).exists() for name in lab.replicas())
-
-    lab.wait_for(is_recycled, "replicas without the first of these segments")
+    lab.sql(old, "CHECKPOINT")
+    lab.wait_until_replicated(replayed=True)
+    for name in lab.replicas():
+        lab.sql(name, "CHECKPOINT")
+        (lab.nodes[name].data / "pg_wal" / lost).unlink(missing_ok=True)  # As if space was short.
     lab.kill_node(old)
     for name in (lost, f"archive_status/{lost}.ready"):  # Or its return would close the gap.
         (lab.nodes[old].data / "pg_wal" / name).unlink()
