@@ -109,7 +109,9 @@ bool request_change_read(
         !read_flag(body, "discard_newer_data", &change->discard_newer_data, refusal)) {
         return false;
     }
-    if (!read_flag(body, "prewarm", &change->prewarm, refusal)) {
+    if (!read_flag(body, "prewarm", &change->prewarm, refusal) ||
+        !read_flag(
+            body, "allow_different_sort_order", &change->allow_different_sort_order, refusal)) {
         return false;
     }
     if (change->candidate == NULL) {

@@ -27,8 +27,9 @@ struct request_change {
     const char *site;
     uint64_t scheduled_wall_ms; /* 0: now. */
     bool prewarm;               /* The caller waits for the whole preparation. */
-    bool without_quorum;        /* The caller confirms that the last primary is off. */
-    bool discard_newer_data;    /* It also gives up newer data that the candidate knows of. */
+    bool allow_different_sort_order;
+    bool without_quorum;     /* The caller confirms that the last primary is off. */
+    bool discard_newer_data; /* It also gives up newer data that the candidate knows of. */
 };
 
 /* `kind` is what the path says. A failover that names a leader becomes a switchover. */

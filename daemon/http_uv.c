@@ -108,6 +108,14 @@ static uint32_t on_check_request(
         request, text, size);
 }
 
+static uint32_t on_check_sort_order(
+    void *owner, struct cluster_request *request, char *text, size_t size)
+{
+    const struct daemon *daemon = owner;
+
+    return ha_check_sort_order(engine_ha(daemon->engine), request, text, size);
+}
+
 #define REASONS_SIZE 4096
 
 /* A configuration that is to be decided, if PostgreSQL starts with it. */
@@ -361,6 +369,7 @@ static const struct api_ops api_ops = {
     .dynamic = on_dynamic,
     .lost = on_lost,
     .check_request = on_check_request,
+    .check_sort_order = on_check_sort_order,
     .ask = on_ask,
     .local = on_local,
     .examine = on_examine,

@@ -392,6 +392,19 @@ ROW(LOCALE_MISSING, LOCALE, WARNING, SHUTS_OUT | RANKS_LAST,
     "nobody can log in to a database here, because this machine lacks its locale{name};",
     "install it, and restart PostgreSQL")
 
+TOPIC(SORT_ORDER, "The sort order of text")
+ROW(INDEXES_NEED_REBUILD, SORT_ORDER, WARNING, RISK,
+    "indexes of the database \"{*database}\"{more} were written with different sort orders of text, "
+    "so queries may miss rows, and unique indexes may accept duplicates",
+    "run REINDEX DATABASE there, and then {statement}")
+ROW(SORT_ORDER_DIFFERS, SORT_ORDER, WARNING, WRONG_ROWS | RISK,
+    "it sorts text differently than the indexes of the database \"{*database}\"{more} expect, so "
+    "queries here may miss rows",
+    "install the primary's versions of the C library, its locales and ICU, and restart PostgreSQL; "
+    "to move the cluster to this node's versions instead, run "
+    CTL("switchover --allow-different-sort-order") ", and rebuild the indexes that the new primary "
+    "reports")
+
 TOPIC(EXTENSIONS, "Extensions")
 ROW(EXTENSION_MISSING, EXTENSIONS, WARNING, RANKS_LAST,
     "this machine lacks the library {library} of the extension \"{*extension}\", so queries that "

@@ -212,6 +212,7 @@ struct pg_clients {
     char vip[PG_VIP_SIZE];      /* The addresses of the setting, with ", " between them. */
     char vip_here[PG_VIP_SIZE]; /* Those that the guard has set on this machine. */
     uint32_t libraries_sum;     /* Of the names of the libraries of PostgreSQL; 0: not known. */
+    bool sorts_differently;     /* It is a standby, and sorts indexed text unlike the primary. */
     bool knows_access;
     uint32_t access_count; /* The lines of pg_hba.conf for clients on other machines. */
     struct pg_access {

@@ -168,6 +168,7 @@ void collect_for_peers(const struct ha *ha, const struct findings *own, struct h
             found->crash_ms[i] != 0 && time_since(ha->now_ms, found->crash_ms[i]) < CRASHES_MS;
     }
     clients->lacks_writes = found->lacks_writes;
+    clients->sorts_differently = found->sorts_differently;
     clients->long_work = found->long_work;
     text_copy_cut(clients->libc, sizeof clients->libc, ha->surroundings.libc);
     text_copy_cut(clients->tls_names, sizeof clients->tls_names, ha->surroundings.tls_names);

@@ -273,6 +273,11 @@ int64_t ha_server_reload_wall_ms(const struct ha *ha)
     return ha->facts.clients.reload_wall_ms;
 }
 
+bool ha_has_safe_defaults(const struct ha *ha)
+{
+    return leader_all_have_level(ha, CLUSTER_LEVEL_SAFE_DEFAULTS);
+}
+
 uint32_t ha_primary_libraries(const struct ha *ha)
 {
     const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);

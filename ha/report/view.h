@@ -115,6 +115,9 @@ void ha_view(const struct ha *ha, uint64_t now_ms, struct ha_view *view);
 /* clients.libraries_sum of the last primary; 0: it is not known. */
 uint32_t ha_primary_libraries(const struct ha *ha);
 
+/* True if all members have CLUSTER_LEVEL_SAFE_DEFAULTS. */
+bool ha_has_safe_defaults(const struct ha *ha);
+
 /* When the PostgreSQL of this node last read its settings; 0: it is not known. */
 int64_t ha_server_reload_wall_ms(const struct ha *ha);
 

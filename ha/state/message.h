@@ -137,7 +137,8 @@ struct ha_clients {
     uint32_t libraries_sum; /* As in struct pg_clients. */
     uint32_t crashes;       /* Of backends, in the last five minutes. */
     bool lacks_writes;      /* As in struct pg_clients. */
-    char libc[35];       /* "glibc 2.36"; "": an older version, which tells neither of these two. */
+    bool sorts_differently; /* As in struct pg_clients. */
+    char libc[34];       /* "glibc 2.36"; "": an older version, which tells neither of these two. */
     char tls_names[256]; /* With ", " between them; "*": it issues no certificate, or has too many.
                           */
     uint32_t access_source; /* These three are as in struct pg_clients. */

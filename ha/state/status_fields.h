@@ -215,6 +215,7 @@
     X(LATER, UINT, "libraries", clients.libraries_sum)                                    \
     X(LATER, UINT, "crashes", clients.crashes)                                            \
     X(LATER, BOOL, "no_writes", clients.lacks_writes)                                     \
+    X(AT_ONCE, BOOL, "sorts_differently", clients.sorts_differently)                      \
     X(LATER, UINT, "work", clients.long_work.state)                                       \
     X(LATER, UINT, "work.count", clients.long_work.count)                                 \
     X(LATER, UINT, "work.indexes", clients.long_work.index_count)                         \

@@ -99,6 +99,10 @@ MUST_CHECK bool local_renew_hba_names(struct local *local);
 /* Tells clients.libraries_sum of the primary; 0: it is not known. Call it every few seconds. */
 void local_compare_libraries(struct local *local, uint32_t primary_sum);
 
+/* Tells whether the primary may write the record of pgctl/sql/sort_order.h. A daemon of 0.7.0 would
+ * take a long one for a lower synchronous_commit. Call it every few seconds. */
+void local_allow_sort_record(struct local *local, bool is_allowed);
+
 /* A person has asked for the next reload. */
 void local_ask_reload(struct local *local);
 

@@ -20,6 +20,7 @@
 #include "pgctl/local/monitor/drift/patroni_dynamic_uv.h"
 #include "pgctl/local/monitor/drift/rights_uv.h"
 #include "pgctl/local/monitor/drift/signal_files_uv.h"
+#include "pgctl/local/monitor/drift/sort_order_uv.h"
 #include "pgctl/local/monitor/health/clients_uv.h"
 #include "pgctl/local/monitor/health/crash_uv.h"
 #include "pgctl/local/monitor/health/databases_uv.h"
@@ -110,6 +111,7 @@ static const struct monitor table[] = {
     {.run = databases_watch, .forget = databases_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = DATABASES_EVERY_MS},
     {.run = extensions_watch, .forget = extensions_forget, .waits = IN_HASTE | BUSY | LOCKED},
+    {.run = sort_order_watch, .forget = sort_order_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = tablespaces_watch, .forget = tablespaces_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = rights_watch, .forget = rights_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = RIGHTS_EVERY_MS},

@@ -107,6 +107,9 @@ static const char roles_query[] =
     " THEN setconfig ELSE '{synchronous_commit=off}' END) AS setting"
     " WHERE CASE WHEN pg_catalog.octet_length(setting) OPERATOR(pg_catalog.<) 30"
     " THEN setting OPERATOR(pg_catalog.~*) '^synchronous_commit=(local|off|false|no|0)$' END"
+    /* No session gets the settings of template0, where sort_order.h keeps its record. */
+    " AND setdatabase OPERATOR(pg_catalog.<>) ALL (SELECT oid FROM pg_catalog.pg_database"
+    " WHERE datname OPERATOR(pg_catalog.=) 'template0')"
     " UNION ALL SELECT FROM pg_catalog.pg_subscription WHERE subenabled"
     " AND subsynccommit OPERATOR(pg_catalog.~*) '^(local|off|false|no|0)$'"
     " LIMIT 1";
