@@ -51,6 +51,7 @@ static void on_timer(uv_timer_t *timer)
     pgbouncer_auth_collect(daemon, &found.findings);
     if (daemon->local != NULL) {
         local_compare_libraries(daemon->local, ha_primary_libraries(engine_ha(daemon->engine)));
+        local_allow_sort_record(daemon->local, ha_has_safe_defaults(engine_ha(daemon->engine)));
     }
     if (daemon->local != NULL && local_may_have_subscribers_ahead(daemon->local)) {
         uint32_t count;

@@ -19,7 +19,7 @@
 #define REST_MS     3600000 /* Links that come and go must not chase the primary around. */
 
 /* Fills `request` for a candidate that has the same addresses, and nothing that keeps clients out.
- */
+ * One that sorts text differently is taken only if there is no other. */
 static bool find_request(const struct daemon *daemon, struct cluster_request *request)
 {
     const struct ha *ha = engine_ha(daemon->engine);
@@ -29,12 +29,14 @@ static bool find_request(const struct daemon *daemon, struct cluster_request *re
 
     ASSERT(view != NULL);
     ha_view(ha, clock_boot_ms(), view);
-    for (uint32_t i = 0; i < view->member_count && !found; i++) {
-        const struct ha_member_view *one = &view->members[i];
+    for (uint32_t i = 0; i < 2 * view->member_count && !found; i++) {
+        const struct ha_member_view *one = &view->members[i % view->member_count];
+        const bool is_second_pass = i >= view->member_count;
 
         /* An older version does not watch its link. */
         found = one->candidate && text_starts_with(one->status.version, PRODUCT_VERSION) &&
                 !one->status.nofailover && !one->status.clients.are_shut_out &&
+                (is_second_pass || !one->status.clients.sorts_differently) &&
                 text_equal(one->status.clients.vip, view->facts->clients.vip) &&
                 ha_check_request(
                     ha, CLUSTER_REQUEST_SWITCHOVER, daemon->conf.conf.name, one->member.name, NULL,

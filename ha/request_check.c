@@ -181,3 +181,62 @@ uint32_t ha_check_request(
         request->to == 0 ? what_is_missing(ha) : "", why);
     return 412;
 }
+
+/* Leaves only the candidates that sort text as the primary does and for which the request could
+ * wait. Returns one that was left out for its sort order, or 0. */
+static uint64_t keep_sorting_alike(const struct ha *ha, bool is_for_now, struct choose_input *input)
+{
+    uint64_t different = 0;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < input->count; i++) {
+        const struct choose_candidate candidate = input->candidates[i];
+        const struct ha_status *status = ha_known_status(ha, candidate.node);
+        const enum choose_lasts lasts = choose_why_not_lasts(choose_judge(input, &candidate));
+
+        if (lasts == CHOOSE_BY_RIGHT) {
+            continue;
+        }
+        if (status != NULL && status->clients.sorts_differently) {
+            different = different != 0 ? different : candidate.node;
+        } else if (lasts == CHOOSE_PASSES || !is_for_now) {
+            input->candidates[kept++] = candidate;
+        }
+    }
+    input->count = kept;
+    return different;
+}
+
+uint32_t ha_check_sort_order(
+    const struct ha *ha, struct cluster_request *request, char *text, size_t text_size)
+{
+    const struct ha_status *leader = ha_known_status(ha, ha->cluster.last.node);
+    struct choose_input input;
+    uint64_t different;
+    uint64_t best;
+
+    /* A standby leader may differ from its upstream itself, and then nothing can get worse. */
+    if (request->kind != CLUSTER_REQUEST_SWITCHOVER ||
+        (ha->cluster.last.standby && leader != NULL && leader->clients.sorts_differently)) {
+        return 0;
+    }
+    candidates_find_asked(ha, candidates_moment(ha), request, &input);
+    different = keep_sorting_alike(ha, request->scheduled_wall_ms == 0, &input);
+    if (different == 0) {
+        return 0;
+    }
+    if (input.count == 0) {
+        text_print(
+            text, text_size,
+            "switchover is not possible: \"%s\" sorts text differently than the primary, "
+            "so queries would miss rows and unique indexes would accept duplicates; to switch "
+            "over anyway, run `switchover --allow-different-sort-order` (\"allow_different_sort_"
+            "order\": true in the REST API), and rebuild the indexes immediately afterwards",
+            ha_name(ha, different));
+        return 412;
+    }
+    best = choose_primary(&input);
+    request->to = best != 0 ? best : input.candidates[0].node;
+    request->site[0] = '\0';
+    return 0;
+}

@@ -454,6 +454,9 @@ static int send_change(struct ctl *ctl, const struct switchover *change)
     if (change->planned && change->site != NULL) {
         ctl_put_text(ctl, body, "site", change->site);
     }
+    if (change->allows_different_sort_order) {
+        ctl_put_true(ctl, body, "allow_different_sort_order");
+    }
     if (change->scheduled_at[0] != '\0') {
         ctl_put_text(ctl, body, "scheduled_at", change->scheduled_at);
     }

@@ -18,6 +18,7 @@ struct switchover {
     const char *site;      /* As typed; NULL: not said. */
     const char *scheduled; /* As typed; NULL: not said. */
     struct long_work_defer defer;
+    bool allows_different_sort_order;
     char leader_answer[SWITCHOVER_NAME_SIZE];
     char candidate_answer[SWITCHOVER_NAME_SIZE];
     char scheduled_at[WHEN_SIZE]; /* "" for now. */

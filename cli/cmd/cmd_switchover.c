@@ -17,6 +17,9 @@ int cmd_switchover(struct ctl *ctl, int argc, char **argv)
             "scheduled", 0, &change.scheduled, "TIME",
             "do it then, for example at 2026-12-24T03:00+01:00"),
         OPTION_VALUE("defer", 0, &change.defer.typed, "SECONDS", LONG_WORK_PURPOSE),
+        OPTION_FLAG(
+            "allow-different-sort-order", 0, &change.allows_different_sort_order,
+            "accept a candidate that sorts text differently; rebuild the indexes afterwards"),
         OPTION_FLAG("force", 0, &change.options.force, "do not ask whether this is meant"),
     };
 

@@ -182,7 +182,8 @@ static const char writer[] =
     " AND coalesce(wait_event_type, '') OPERATOR(pg_catalog.<>) 'Lock'"
     " ORDER BY xact_start LIMIT 1)";
 
-/* The numbers are those of enum change_kind. A row that was altered has a new xmin. */
+/* The numbers are those of enum change_kind. A row that was altered has a new xmin. No session gets
+ * the settings of template0, where the daemon keeps the record of sort_order.h. */
 static const char changes_query[] =
     "SET LOCAL lock_timeout = '100ms';"
     " SELECT 0, '', pg_catalog.pg_postmaster_start_time()::pg_catalog.text"
@@ -198,6 +199,7 @@ static const char changes_query[] =
     " s.xmin::pg_catalog.text"
     " FROM pg_catalog.pg_db_role_setting s LEFT JOIN pg_catalog.pg_database d ON d.oid"
     " OPERATOR(pg_catalog.=) setdatabase WHERE pg_catalog.age(s.xmin) OPERATOR(pg_catalog.>=) 0"
+    " AND (datname OPERATOR(pg_catalog.=) 'template0') IS NOT TRUE"
     " ORDER BY pg_catalog.age(s.xmin), 2 LIMIT 1)"
     " UNION ALL SELECT 5, pg_catalog.split_part(pg_catalog.current_setting('server_version'), '"
     " ', 1), ''";

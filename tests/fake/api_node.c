@@ -51,6 +51,16 @@ static uint32_t fake_check_request(
     return node->check_code;
 }
 
+static uint32_t fake_check_sort_order(
+    void *owner, struct cluster_request *request, char *text, size_t size)
+{
+    const struct api_node *node = owner;
+
+    (void)request;
+    text_copy_cut(text, size, node->sorts_differently ? "it sorts differently" : "");
+    return node->sorts_differently ? 412 : 0;
+}
+
 static bool fake_ask(void *owner, const struct command *command)
 {
     struct api_node *node = owner;
@@ -128,6 +138,7 @@ const struct api_ops api_node_ops = {
     .dynamic = fake_dynamic,
     .lost = fake_lost,
     .check_request = fake_check_request,
+    .check_sort_order = fake_check_sort_order,
     .ask = fake_ask,
     .local = fake_local,
     .trusts_user = fake_trusts_user,

@@ -261,6 +261,18 @@ static void test_a_body_is_an_object_or_is_refused(void **state)
 
 /* Changes of primary. */
 
+static void test_a_caller_may_allow_another_sort_order(void **state)
+{
+    (void)state;
+    node.sorts_differently = true;
+    call("POST", "/switchover", "{\"leader\": \"n1\"}");
+    expect_code(412);
+    call("POST", "/switchover", "{\"leader\": \"n1\", \"allow_different_sort_order\": [1]}");
+    expect_code(400);
+    call("POST", "/switchover", "{\"leader\": \"n1\", \"allow_different_sort_order\": true}");
+    expect_asks(COMMAND_REQUEST_SET);
+}
+
 static void test_a_switchover_is_checked_and_then_asked_for(void **state)
 {
     (void)state;
@@ -693,6 +705,7 @@ int main(void)
         TEST(test_a_call_for_a_member_is_sent_to_it),
         TEST(test_what_is_for_no_member_is_not_sent),
         TEST(test_a_body_is_an_object_or_is_refused),
+        TEST(test_a_caller_may_allow_another_sort_order),
         TEST(test_a_switchover_is_checked_and_then_asked_for),
         TEST(test_a_failover_is_one_and_no_switchover),
         TEST(test_a_switchover_may_be_scheduled),

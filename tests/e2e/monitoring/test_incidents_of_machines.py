@@ -148,6 +148,11 @@ def install_without(lab, name, library):
     return own / library, whole / library
 
 
+def visits(lab, name):
+    return sum(log.read_text().count("database=shop application_name=pgbaton")
+               for log in (lab.nodes[name].data / "log").iterdir())
+
+
 def missing(lab):
     found = lab.rest(lab.wait_for_primary(), "/cluster")[1]["findings"]
     return [(one["member"], one["subject"], one["level"]) for one in found
@@ -158,6 +163,7 @@ def test_a_replica_that_lacks_an_extension_is_named_and_takes_over_last(lab):
     lab.wait_until_synchronous()
     old = lab.wait_for_primary()
     flawed, sound = lab.replicas()
+    visits_before = visits(lab, sound)  # It may have been the primary, which records sort orders.
     lab.nodes[flawed].change_settings({"tags": {"failover_priority": 9}})
     link, library = install_without(lab, flawed, "hstore.so")
     lab.wait_for(lambda: missing(lab) == [(flawed, "hstore", "warning")], "the finding")
@@ -165,9 +171,8 @@ def test_a_replica_that_lacks_an_extension_is_named_and_takes_over_last(lab):
     order(lab)
     with pytest.raises(psycopg2.errors.UndefinedFile):
         lab.sql(dsn(lab.nodes[flawed].address) + " dbname=shop", "SELECT 'a=>1'::hstore")
-    # Nodes with the same libraries leave the databases of users alone.
-    assert not [log for name in (old, sound) for log in (lab.nodes[name].data / "log").iterdir()
-                if "database=shop application_name=pgbaton" in log.read_text()]
+    # A replica with the same libraries leaves the databases of users alone.
+    assert visits(lab, sound) == visits_before
 
     lab.wait_until_replicated(replayed=True)
     lab.wait_for(lambda: lab.rest(old, "/forecast")[1]["successor"] == sound, "the forecast")

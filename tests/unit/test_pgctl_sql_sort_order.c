@@ -1,0 +1,159 @@
+/* The record of the sort order, and what the nodes conclude from it while libraries change. */
+#include "pgctl/sql/sort_order.h"
+
+#include "tests/lib/test.h"
+
+enum {
+    OLD = 11,
+    NEW = 13,
+    THIRD = 15
+};
+
+/* A node with this order, while the catalog has this version. */
+static struct sort_probe node(uint32_t order, uint32_t version, bool is_current)
+{
+    return (struct sort_probe){SORT_DEFAULT_COLLATION, version, is_current, true, order};
+}
+
+static enum sort_verdict judge(const struct sort_entry *entry, struct sort_probe probe)
+{
+    return sort_judge(entry, &probe);
+}
+
+static struct sort_entry renew(const struct sort_entry *entry, struct sort_probe probe)
+{
+    return sort_renew(entry, &probe);
+}
+
+static void test_nothing_is_concluded_without_a_record_or_an_order(void **state)
+{
+    const struct sort_entry entry = renew(NULL, node(OLD, 1, true));
+
+    (void)state;
+    assert_int_equal(judge(NULL, node(NEW, 1, false)), SORT_UNKNOWN);
+    assert_int_equal(judge(&entry, node(0, 1, false)), SORT_UNKNOWN);
+}
+
+static void test_another_version_with_the_same_order_changes_nothing(void **state)
+{
+    const struct sort_entry entry = renew(NULL, node(OLD, 1, true));
+    const struct sort_entry next = renew(&entry, node(OLD, 1, false));
+
+    (void)state;
+    assert_int_equal(judge(&entry, node(OLD, 1, false)), SORT_SAME);
+    assert_memory_equal(&entry, &next, sizeof entry);
+}
+
+static void test_the_nodes_are_upgraded_in_turn(void **state)
+{
+    struct sort_entry entry = renew(NULL, node(OLD, 1, true));
+
+    (void)state;
+    assert_int_equal(judge(&entry, node(OLD, 1, true)), SORT_SAME);
+    assert_int_equal(judge(&entry, node(NEW, 1, false)), SORT_DIFFERS);
+
+    entry = renew(&entry, node(NEW, 1, false)); /* The switchover. */
+    assert_int_equal(judge(&entry, node(OLD, 1, true)), SORT_DIFFERS);
+    assert_int_equal(judge(&entry, node(NEW, 1, false)), SORT_OUTDATED);
+
+    for (int i = 0; i < 2; i++) { /* REFRESH, before and after the primary has noticed it. */
+        assert_int_equal(judge(&entry, node(OLD, 2, false)), SORT_DIFFERS);
+        assert_int_equal(judge(&entry, node(NEW, 2, true)), SORT_SAME);
+        entry = renew(&entry, node(NEW, 2, true));
+    }
+    assert_int_equal(entry.written, 0);
+}
+
+static void test_the_way_back_does_not_repair_the_indexes(void **state)
+{
+    struct sort_entry entry = renew(NULL, node(OLD, 1, true));
+
+    (void)state;
+    entry = renew(&entry, node(NEW, 1, false));
+    for (int i = 0; i < 2; i++) {
+        entry = renew(&entry, node(OLD, 1, true));
+        assert_int_equal(judge(&entry, node(OLD, 1, true)), SORT_MIXED);
+        assert_int_equal(judge(&entry, node(NEW, 1, false)), SORT_DIFFERS);
+    }
+}
+
+static void test_a_refresh_counts_only_for_the_order_of_the_primary_that_ran_it(void **state)
+{
+    struct sort_entry entry = renew(NULL, node(OLD, 1, true));
+
+    (void)state;
+    entry = renew(&entry, node(NEW, 1, false));
+    entry = renew(&entry, node(THIRD, 2, false));
+    assert_int_equal(entry.built, NEW);
+    assert_int_equal(judge(&entry, node(THIRD, 2, false)), SORT_OUTDATED);
+}
+
+static void test_a_refresh_by_a_primary_that_keeps_no_record_is_believed(void **state)
+{
+    const struct sort_entry entry = renew(NULL, node(OLD, 1, true));
+
+    (void)state;
+    assert_int_equal(judge(&entry, node(NEW, 2, true)), SORT_SAME);
+}
+
+static void test_a_collation_without_an_index_follows_the_primary(void **state)
+{
+    struct sort_entry entry = renew(NULL, node(OLD, 1, true));
+    struct sort_probe unused = node(NEW, 1, false);
+
+    (void)state;
+    unused.is_used = false;
+    entry = renew(&entry, unused);
+    assert_int_equal(judge(&entry, node(NEW, 1, false)), SORT_SAME);
+}
+
+static void test_a_record_is_read_as_it_was_written(void **state)
+{
+    static const struct sort_entry longest = {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX};
+    static const struct sort_entry first = {100, 0, OLD, 0};
+    char record[SORT_RECORD_SIZE];
+    struct sort_entry read;
+    struct text text;
+
+    (void)state;
+    text_init(&text, record, sizeof record);
+    sort_record_add(&first, &text);
+    assert_string_equal(record, "100:0:11:0");
+    for (int i = 1; i < SORT_COLLATIONS_MAX; i++) {
+        sort_record_add(&longest, &text);
+    }
+    assert_false(text_overflowed(&text));
+    assert_true(sort_record_find(record, UINT32_MAX, &read));
+    assert_memory_equal(&read, &longest, sizeof read);
+    assert_false(sort_record_find(record, 10, &read));
+}
+
+static void test_words_that_cannot_be_read_are_skipped(void **state)
+{
+    static const char *const records[] = {
+        "", " ", "100", "100:1:11", "100:1:11:", "100:1:0:0", "100:-1:11:0", "100:4294967296:11:0"};
+    struct sort_entry read;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
+        assert_false(sort_record_find(records[i], 100, &read));
+    }
+    assert_true(sort_record_find(" x 100:  100:1:11:0", 100, &read));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_nothing_is_concluded_without_a_record_or_an_order),
+        cmocka_unit_test(test_another_version_with_the_same_order_changes_nothing),
+        cmocka_unit_test(test_the_nodes_are_upgraded_in_turn),
+        cmocka_unit_test(test_the_way_back_does_not_repair_the_indexes),
+        cmocka_unit_test(test_a_refresh_counts_only_for_the_order_of_the_primary_that_ran_it),
+        cmocka_unit_test(test_a_refresh_by_a_primary_that_keeps_no_record_is_believed),
+        cmocka_unit_test(test_a_collation_without_an_index_follows_the_primary),
+        cmocka_unit_test(test_a_record_is_read_as_it_was_written),
+        cmocka_unit_test(test_words_that_cannot_be_read_are_skipped),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
