@@ -631,8 +631,17 @@ class Lab:
             # Tests send it their requests, and it may hear of a replica later than the first node.
             and self._all_follow(self.members_seen_by(primary) or {}, primary)
             # HTTP says what a member reported last; the health check, what it is now.
-            and all(self.status(n, "/replica") == 200 for n in members if n != primary)
+            and all(self._passes(n, "/replica") for n in members if n != primary)
         )
+
+    def _passes(self, replica, check):
+        """One that may have wrong rows fails the checks for reads, so its own view tells."""
+        if self.status(replica, check) == 200:
+            return True
+        own = (self.members_seen_by(replica) or {}).get(replica, {})
+        return (any(words in own.get("problem", "") for words in ("wrong rows", "damaged pages"))
+                and self.status(replica, "/readiness") == 200
+                and (check == "/replica" or own["role"] == "quorum_standby"))
 
     def _all_follow(self, members, primary):
         return (
@@ -658,14 +667,14 @@ class Lab:
         if (config.get("synchronous_mode") != "quorum" or config.get("pause")
                 or "synchronous_cross_site" in config):
             return True
-        return all(self.status(name, "/quorum") == 200 for name in self.nodes
+        return all(self._passes(name, "/quorum") for name in self.nodes
                    if name != primary and not members.get(name, {}).get("tags"))
 
     def wait_until_synchronous(self):
         """With `quorum`: commits wait for all replicas. Before that, none of them may take over."""
         self.wait_until_healthy()
         self.wait_for(
-            lambda: all(self.status(name, "/quorum") == 200 for name in self.replicas()),
+            lambda: all(self._passes(name, "/quorum") for name in self.replicas()),
             "synchronous standbys",
         )
 
@@ -936,12 +945,12 @@ class Lab:
             yield
 
     @contextlib.contextmanager
-    def haproxy(self, primary_check="/primary", replica_check="/replica"):
+    def haproxy(self, primary_check="/primary", replica_check="/replica?"):
         """HAProxy on the client, with the shipped settings, until the end of the block."""
         text = (ROOT / "conf/haproxy.cfg").read_text()
         text = re.sub(r"10\.0\.0\.(?=\d+:)", net.SUBNET, text)
         text = text.replace("OPTIONS /primary", f"OPTIONS {primary_check}")
-        text = text.replace("OPTIONS /replica", f"OPTIONS {replica_check}")
+        text = text.replace("uri-lf /replica?", f"uri-lf {replica_check}")
         text = re.sub(r" *server n3 .*\n", self._servers_from_the_third_on, text)
         settings = self.dir / "haproxy.cfg"
         settings.write_text(text)

@@ -40,7 +40,9 @@ def test_a_replaced_standby_signal_is_named_also_after_a_restart(lab):
     lab.recover()
     expect(lab, node.name, "standby.signal")
     assert list(told(lab)) == [node.name] and not told(lab, "backup_met_file_copy")
+    assert lab.status(node.name, "/replica") == 503
     rebuild(lab, node.name)
+    lab.wait_for(lambda: lab.status(node.name, "/replica") == 200, "reads again")
 
 
 @pytest.mark.parametrize("moment", ["during", "after"])
