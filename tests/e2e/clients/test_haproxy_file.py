@@ -30,9 +30,11 @@ NAMES = ("n1", "n2", "n3")
 IPV4, IPV6 = net.SUBNET, "fd77::"
 # The paths to which a node answers 200. One that is "stopping" has announced a planned stop.
 PATHS = {
-    "primary": ("/primary", "/primary?new_sessions=true"),
-    "stopping": ("/primary",),
-    "replica": ("/replica",),
+    "primary": ("/primary", "/primary?new_sessions=true", "/leader"),
+    "stopping": ("/primary", "/leader"),
+    "standby_leader": ("/leader",),
+    "replica": ("/replica", "/replica?allow_isolated=false", "/replica?allow_isolated=true"),
+    "isolated": ("/replica?allow_isolated=true",),
     "suspended": (),
     "stopped": (),
 }
@@ -316,6 +318,28 @@ def test_a_thousand_sessions_fit_on_each_port_even_if_all_have_waited(site):
     assert counts["primary", "FRONTEND"]["slim"] == counts["open", "FRONTEND"]["slim"]
 
 
+@pytest.mark.parametrize("leader", ["primary", "standby_leader"])
+def test_an_isolated_replica_gets_reads_only_as_the_last_survivor(site, leader):
+    site.states.update(n1="stopped", n2="stopped")
+    site.start()
+    site.wait_until("leading", "BACKEND", status="DOWN")
+    session = site.log_in(READ_PORT)
+    assert answer(session) == "n3"
+    site.states["n3"] = "isolated"
+    checks = site.checks_of("n3")
+    wait_for(lambda: site.checks_of("n3") > checks + 60, "several checks of each list")
+    assert ask(session) == "n3"
+
+    site.states.update(n1=leader, n2="replica")
+    site.wait_until("replicas", "n3", status="DOWN")
+    site.wait_until("replicas", "n2", status="UP")
+    assert answer(session) == ""
+    assert {answer(site.log_in(READ_PORT)) for _ in range(4)} == {"n2"}
+
+    site.lose_primary()  # A failover does not bring it back.
+    assert site.statistics()["replicas", "n3"]["status"] == "DOWN"
+
+
 def test_more_clients_than_it_has_files_for_end_no_session(site):
     site.start(before=("prlimit", "--nofile=400"))
     session = site.log_in()
@@ -392,7 +416,7 @@ def test_it_runs_as_its_own_user_and_logs_a_lost_primary(site):
 def test_it_starts_without_root_and_with_few_files_as_in_the_container(site):
     text = subprocess.check_output(
         ["sed", "-E", "-f", ROOT / "deploy/container/haproxy-names.sed", SHIPPED], text=True)
-    assert text.count("server n2 n2:5432") == 5
+    assert text.count("server n2 n2:5432") == 6
     site.start(re.sub(r" n(\d):", r" 10.0.0.\1:", text),
                before=("prlimit", "--nofile=1024", "setpriv", "--reuid=haproxy", "--regid=haproxy",
                        "--clear-groups", "--no-new-privs"))

@@ -123,5 +123,5 @@ def test_names_work_and_the_files_follow_a_new_address(machines):
     config = machines["new"].run("pgbatonctl", "show-config")[1]
     assert config.count(f"{addresses['new']}/32") == 2 and f"{addresses[lost]}/32" not in config
     proxy = (machines["n1"].root / "etc/pgbaton/haproxy.cfg").read_text()
-    assert proxy.count(f"server {lost} new.example:5432 ") == 5 and f"{lost}.example" not in proxy
+    assert proxy.count(f"server {lost} new.example:5432 ") == 6 and f"{lost}.example" not in proxy
     assert machines["n1"].run("haproxy", "-c", "-f", "/etc/pgbaton/haproxy.cfg")[0] == 0
