@@ -91,8 +91,8 @@ bool upstream_find(const struct ha *ha, struct pg_upstream *upstream)
 static bool may_be_copied(const struct ha *ha, uint64_t node)
 {
     return cascade_is_source(ha, node) && ha_fresh_status(ha, node)->clonefrom &&
-           ha_fresh_status(ha, node)->why_unfit[0] == '\0' &&
-           ha_fresh_status(ha, node)->clients.wrong_rows < HA_ROWS_SUSPECT;
+           ha_fresh_status(ha, node)->clients.wrong_rows < HA_ROWS_SUSPECT &&
+           ha_fresh_status(ha, node)->why_unfit[0] == '\0';
 }
 
 static bool is_in_own_site(const struct ha *ha, uint64_t node)

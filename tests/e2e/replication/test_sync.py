@@ -234,7 +234,8 @@ def test_names_that_were_empty_for_a_moment_while_commits_waited_end_the_proof()
 
 def test_a_subscription_whose_commits_do_not_wait_is_told(lab):
     lab.wait_until_synchronous()
-    for query in ("CREATE SUBSCRIPTION s CONNECTION 'port=1' PUBLICATION p WITH (connect = false)",
+    for query in ("CREATE SUBSCRIPTION s CONNECTION 'port=1' PUBLICATION p"
+                  " WITH (connect = false, synchronous_commit = local)",
                   "ALTER SUBSCRIPTION s ENABLE"):
         lab.sql(lab.primary(), query)
     lab.wait_for(lambda: "a subscription" in lab.ctl("list").stdout, "a warning")
