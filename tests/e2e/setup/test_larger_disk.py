@@ -57,7 +57,8 @@ def test_the_daemon_clones_onto_the_new_volume_of_the_primary_and_of_its_tablesp
         with machines["n1"].popen("pgbatonctl", "setup", *nodes, "--ttl", "10") as setup:
             code = read_code(setup)
             for name in names[1:]:
-                assert machines[name].run("pgbatonctl", "join", f"{net.SUBNET}1", stdin=code)[0] == 0
+                said = machines[name].run("pgbatonctl", "join", f"{net.SUBNET}1", stdin=code)
+                assert said[0] == 0, said
             setup.communicate()
         node = wait_until_whole(list(machines.values()))[0]
         for machine in machines.values():
@@ -73,7 +74,8 @@ def test_the_daemon_clones_onto_the_new_volume_of_the_primary_and_of_its_tablesp
         assert_has_all_rows_on_the_disk(node)
         type_lines(node, f"test -f {HOME}/own_file")
 
-        type_lines(node, f"systemctl stop pgbaton\numount /media\n{volume}\nsystemctl start pgbaton")
+        type_lines(
+            node, f"systemctl stop pgbaton\numount /media\n{volume}\nsystemctl start pgbaton")
         wait_for(lambda: node.run("pgbatonctl", "reinit", "ha", node.name, "--force")[0] == 0,
                  "reinit")
         wait_until_whole(list(machines.values()))

@@ -75,7 +75,8 @@ INITDB_18 = """#!/bin/sh
 case "$*" in *--no-data-checksums*) ;; *) set -- "$@" --data-checksums ;; esac
 for word; do
     shift
-    [ "$word" = --no-data-checksums ] && ! {program} --help | grep -q -e "$word" || set -- "$@" "$word"
+    [ "$word" = --no-data-checksums ] && ! {program} --help | grep -q -e "$word" ||
+        set -- "$@" "$word"
 done
 exec {program} "$@"
 """
