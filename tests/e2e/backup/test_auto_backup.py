@@ -197,7 +197,8 @@ def test_the_stanza_of_another_cluster_is_left_alone(lab, repository):
 
 def test_a_pause_makes_backups_overdue_and_afterwards_they_follow_the_schedule(lab, repository):
     first = set(repository.labels())
-    lab.patch_config({"pause": True, "auto_backup": {"every": 10, "full_every": 0, "keep": 1}})
+    lab.patch_config({"pause": True, "auto_backup": {
+        "every": 10, "full_every": 0, "keep": 1, "keep_days": 0}})
     assert wait_for_finding(lab, "backup_overdue") == "warning"
     lab.patch_config({"pause": None})
     lab.wait_for(lambda: (now := set(repository.labels())) and not now & first, "only new backups")
