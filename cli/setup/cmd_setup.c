@@ -23,6 +23,7 @@
 #include "cli/setup/setup.h"
 #include "cli/setup/version_sys.h"
 #include "conf/size_sys.h"
+#include "pgctl/record.h"
 
 #define SIZES_MS 60000
 #define POLL_MS  250
@@ -159,6 +160,25 @@ static int prepare_backups(void *argument)
                : ctl_fail(&err);
 }
 
+/* True if the cluster has served, and has the planned partners. `member add` may have added more.
+ */
+static bool has_planned_partners(const struct node *root, const struct node *planned)
+{
+    const struct node *have = member_first(tree_child(root, "raft"), "partner_addrs");
+    char path[PLACE_PATH_SIZE];
+
+    for (const struct node *at = member_first(tree_child(planned, "raft"), "partner_addrs");
+         at != NULL; at = at->next, have = have->next) {
+        if (have == NULL || !tree_equal(at, have)) {
+            return false;
+        }
+    }
+    text_print(
+        path, sizeof path, "%s/" RECORD_MEMBERS_FILE_NAME,
+        member_field(tree_child(root, "postgresql"), "data_dir"));
+    return file_exists(path);
+}
+
 /* The settings may have changed since the first run, but not in what the command line asks for. */
 static enum status keep_first(
     struct ctl *ctl, const struct choice *choice, const struct node *planned, struct err *err)
@@ -168,7 +188,7 @@ static enum status keep_first(
         "name",
         "site",
         "raft.self_addr",
-        "raft.partner_addrs",
+        has_planned_partners(choice->earlier, planned) ? NULL : "raft.partner_addrs",
         "vip",
         ("bootstrap." SETUP_METHOD ".source"),
         choice->mode != NULL ? "bootstrap.dcs.synchronous_mode" : NULL,

@@ -11,7 +11,7 @@ docs/membership.md: [Replace a lost machine]
 docs/monitoring.md: [Alerts]
 docs/pgbouncer.md: [By hand]
 docs/reboot.md: [update.yml]
-docs/recover.md: [The last primary has lost its Raft store]
+docs/recover.md: [The last primary has lost its Raft store, Two clusters have formed]
 docs/reference/settings.md: [The configuration of the cluster]
 docs/security.md:
   - The sandbox of the service
