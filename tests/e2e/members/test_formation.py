@@ -45,8 +45,8 @@ def wait_until_it_awaits(lab, name, *missing):
 def grow(lab):
     """`setup` with one node, and `member add` for each outsider."""
     first = lab.node("n1")
-    status, said = first.machine.run(
-        "pgbatonctl", "setup", f"n1={first.address}", "--cluster", "demo", "--ttl", "10")
+    setup = ("pgbatonctl", "setup", f"n1={first.address}", "--cluster", "demo", "--ttl", "10")
+    status, said = first.machine.run(*setup)
     assert status == 0, said
     first.change_settings({"postgresql": {"authentication": {"superuser": {"password": PASSWORD}}}})
     lab.start()
@@ -57,6 +57,8 @@ def grow(lab):
         lab.start(name)
         lab.wait_until_healthy()
     lab.wait_for(lambda: lab.voters() == set(lab.nodes), "a vote for each node")
+    status, said = first.machine.run(*setup)  # A script may run it again.
+    assert status == 0 and "has its settings already" in said, said
 
 
 def test_the_first_node_of_a_grown_cluster_never_forms_another_one():
