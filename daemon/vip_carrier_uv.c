@@ -19,8 +19,9 @@
 #define REST_MS     3600000 /* Links that come and go must not chase the primary around. */
 
 /* Fills `request` for a candidate that has the same addresses, and nothing that keeps clients out.
- * One that sorts text differently is taken only if there is no other. */
-static bool find_request(const struct daemon *daemon, struct cluster_request *request)
+ */
+static bool find_request(
+    const struct daemon *daemon, bool may_sort_differently, struct cluster_request *request)
 {
     const struct ha *ha = engine_ha(daemon->engine);
     struct ha_view *view = calloc(1, sizeof *view);
@@ -29,14 +30,13 @@ static bool find_request(const struct daemon *daemon, struct cluster_request *re
 
     ASSERT(view != NULL);
     ha_view(ha, clock_boot_ms(), view);
-    for (uint32_t i = 0; i < 2 * view->member_count && !found; i++) {
-        const struct ha_member_view *one = &view->members[i % view->member_count];
-        const bool is_second_pass = i >= view->member_count;
+    for (uint32_t i = 0; i < view->member_count && !found; i++) {
+        const struct ha_member_view *one = &view->members[i];
 
         /* An older version does not watch its link. */
         found = one->candidate && text_starts_with(one->status.version, PRODUCT_VERSION) &&
                 !one->status.nofailover && !one->status.clients.are_shut_out &&
-                (is_second_pass || !one->status.clients.sorts_differently) &&
+                (may_sort_differently || !one->status.clients.sorts_differently) &&
                 text_equal(one->status.clients.vip, view->facts->clients.vip) &&
                 ha_check_request(
                     ha, CLUSTER_REQUEST_SWITCHOVER, daemon->conf.conf.name, one->member.name, NULL,
@@ -44,6 +44,12 @@ static bool find_request(const struct daemon *daemon, struct cluster_request *re
     }
     free(view);
     return found;
+}
+
+/* As in a failover, a node that sorts text differently is better than none. */
+static bool find_best_request(const struct daemon *daemon, struct cluster_request *request)
+{
+    return find_request(daemon, false, request) || find_request(daemon, true, request);
 }
 
 /* `why` names the caller of this note as the cause. */
@@ -76,7 +82,7 @@ void carrier_watch(struct daemon *daemon)
     }
     ha_health(engine_ha(daemon->engine), now_ms, &health);
     if (!daemon->conf.conf.vip_switchover || !health.primary || health.pause_wanted ||
-        !local_lacks_link(daemon->local) || !find_request(daemon, &command.request)) {
+        !local_lacks_link(daemon->local) || !find_best_request(daemon, &command.request)) {
         daemon->carrier_due_ms = u64_max(daemon->carrier_due_ms, now_ms + PATIENCE_MS);
     } else if (now_ms >= daemon->carrier_due_ms) {
         daemon->carrier_due_ms = now_ms + AGAIN_MS;
