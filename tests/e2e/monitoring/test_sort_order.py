@@ -13,7 +13,7 @@ import subprocess
 import pytest
 
 import net
-from lab import POSTGRES_PROGRAMS, Lab, dsn
+from lab import POSTGRES_PROGRAMS, BareLab, Lab, dsn
 
 LOCALE = "xx_XX.utf8"
 OLD = pathlib.Path("/usr/lib/locale/C.utf8")
@@ -37,8 +37,8 @@ def install(node, locale):
 
 
 @contextlib.contextmanager
-def cluster(names=("n1", "n2", "n3")):
-    with Lab(names, dcs={"ttl": 20}) as lab:
+def cluster(names=("n1", "n2", "n3"), kind=Lab):
+    with kind(names, dcs={"ttl": 20}) as lab:
         for node in lab.nodes.values():
             install(node, OLD)
             node.command = ("env", f"LOCPATH={node.dir / 'locales'}", *node.command)
@@ -153,7 +153,7 @@ def test_a_stop_and_a_failover_prefer_the_same_order_and_are_never_refused(new):
 
         upgrade(lab, sound, new)
         wait_for_findings(lab, old, {odd: "sort_order_differs", sound: "sort_order_differs"})
-        lab.patch_config({"accept_findings": ["sort_order_differs"]})
+        lab.ctl("edit-config", "--force", "-s", "accept_findings=[sort_order_differs]")
         wait_for_reads(lab, sound, 200)
         lab.wait_until_synchronous()
         lab.patch_config({"accept_findings": None})
@@ -166,7 +166,7 @@ def test_a_stop_and_a_failover_prefer_the_same_order_and_are_never_refused(new):
 
 @pytest.mark.long
 def test_a_single_node_keeps_the_record_of_many_databases(new):
-    with cluster(["n1"]) as lab:
+    with cluster(["n1"], BareLab) as lab:
         def records():
             return [row[0] for row in lab.try_sql("n1", RECORDS) or []]
 
