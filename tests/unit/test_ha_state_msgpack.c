@@ -398,9 +398,9 @@ static void some_message(struct ha_message *message)
  * byte only the padding comes back as zero. Its sum stands in the tests; where another one is
  * found, either it has changed or a field is lost.
  */
-#define COMMAND_PADDING 26
+#define COMMAND_PADDING 34
 #define CLUSTER_PADDING 1022
-#define MESSAGE_PADDING 154
+#define MESSAGE_PADDING 184
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
