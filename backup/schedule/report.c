@@ -266,9 +266,9 @@ static struct pg_backups find_shown(
         .is_running = schedule->running.task == SCHEDULE_BACKUP || backups->is_locked,
     };
 
-    /* A gap that the daemon knows of is no damage. */
-    if (facts->gap[0] != '\0' && backups->damage.words[0] == '\0' &&
-        backups->verified.words[0] == '\0') {
+    /* A gap that the daemon knows of is no damage. A backup ends it before the next survey. */
+    if ((facts->gap[0] != '\0' || schedule->survey.has_met_gap) &&
+        backups->damage.words[0] == '\0' && backups->verified.words[0] == '\0') {
         shown.is_damaged = false;
     }
     if (schedule->node.primary_ms != 0) {

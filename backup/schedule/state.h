@@ -107,6 +107,7 @@ struct schedule_survey {
     uint64_t twin_ms;   /* ... as it has seemed since then. */
     bool has_twin;
     char failure[PG_TEXT_SIZE];
+    bool has_met_gap;                 /* The daemon knew of a gap when it found `damage`. */
     struct backups_note suspected;    /* New damage that only one survey has seen. */
     char damaged[BACKUPS_LABEL_SIZE]; /* The last new damage that two have seen, ... */
     uint64_t warns_until_ms;          /* ... which on_event has heard of by then. */

@@ -70,6 +70,7 @@ static void note_damage(const struct schedule_turn *turn)
     char word[BACKUPS_LABEL_SIZE];
 
     survey->suspected.words[0] = '\0';
+    survey->has_met_gap = turn->facts->gap[0] != '\0';
     if (schedule_expects_gap(turn->schedule, turn->facts)) {
         return;
     }

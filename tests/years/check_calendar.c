@@ -70,6 +70,18 @@ void check_due_backups(void)
     }
 }
 
+static bool has_other_regular_full(const struct backups_item *item)
+{
+    for (uint32_t i = 0; i < repository->backup_count; i++) {
+        const struct backups_item *other = &repository->backups[i].item;
+
+        if (other->is_full && !other->is_repair && !text_equal(other->label, item->label)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void check_new_backup(const struct fake_backup *backup)
 {
     static uint64_t last_wall_ms;
@@ -89,7 +101,10 @@ void check_new_backup(const struct fake_backup *backup)
     /* A repair may have waited for room. */
     if (!item->is_repair && is_calm_for(3 * DAY) && now_ms() > world.truth.unexplained_ms + DAY &&
         last_wall_ms >= last_slot_wall_ms(item->start_wall_ms)) {
-        fail("the daemon makes a backup that nothing calls for");
+        if (!item->is_full || has_other_regular_full(item)) {
+            fail("the daemon makes a backup that nothing calls for");
+        }
+        tally("excuse: a retention has left only a repair, so a regular full backup is due");
     }
     last_wall_ms = item->start_wall_ms;
 }
