@@ -132,10 +132,9 @@ uint64_t room_short_bytes(const struct room_trend *trend, const struct room_look
 uint64_t room_reserve_bytes(const struct room_trend *trend, const struct room_look *look)
 {
     const uint64_t low_bytes = u64_min(look->total_bytes / 100 * LOW_PERCENT, LOW_BYTES);
+    const uint64_t cycle_bytes = u64_max(look->cycle_bytes, trend->fall_per_second * SHORT_SECONDS);
 
-    return u64_min(
-        low_bytes + u64_max(look->cycle_bytes, trend->fall_per_second * SHORT_SECONDS),
-        look->total_bytes / 3);
+    return u64_min(low_bytes + cycle_bytes, look->total_bytes / 3);
 }
 
 /* The time counts twice, because a checkpoint that runs already may have to end first. */

@@ -40,8 +40,8 @@ static bool is_ready(const struct ha *ha)
 
     return ha->cluster.phase == CLUSTER_SERVING && facts->run == PG_RUN_UP && facts->sql_ok &&
            facts->in_recovery && !facts->mute && !facts->replay_paused && !facts->replay_delayed &&
-           !ha->settings.nofailover && !facts->record.forked &&
-           postgres_marker(ha) == ha->cluster.epoch && !wal_loss_holds(ha);
+           !ha->settings.nofailover && !facts->record.forked && !wal_loss_holds(ha) &&
+           postgres_marker(ha) == ha->cluster.epoch;
 }
 
 static bool can_fetch(const struct ha *ha)
