@@ -155,6 +155,27 @@ static void test_only_more_wal_in_a_failover_outweighs_wrong_rows(void **state)
     assert_true(choose_prefers(&input, &input.candidates[0], 3));
 }
 
+static void test_a_diverged_replica_takes_no_reads_even_if_it_lacks_no_wal(void **state)
+{
+    struct lab_node *node;
+
+    (void)state;
+    lab = lab_new(3);
+    lab->dynamic.use_pg_rewind = lab->dynamic.clone_diverged = false;
+    lab_until(lab, lab_all_is_well, 20000);
+    node = lab_node(lab, 3);
+    lab_daemon_dies(lab, 3);
+    node->pg.facts.record.forked = node->pg.facts.record.fork_has_data = true;
+    lab_daemon_starts(lab, 3);
+    lab_run(lab, 5000);
+    assert_int_equal(ask(3, "/health", NULL), 200);
+    assert_int_equal(node->ha->supply.hungry_ms, 0);
+    expect_reads(3, 503);
+    lab_local(lab, 3, HA_LOCAL_REINIT, 5);
+    lab_run(lab, 20000);
+    expect_reads(3, 200);
+}
+
 /* --- Isolation. --- */
 
 static void test_an_isolated_replica_takes_reads_for_30_seconds(void **state)
@@ -249,6 +270,7 @@ int main(void)
         cmocka_unit_test(test_a_replica_with_wrong_rows_takes_over_last),
         cmocka_unit_test(test_wrong_rows_prevent_no_failover),
         cmocka_unit_test(test_only_more_wal_in_a_failover_outweighs_wrong_rows),
+        cmocka_unit_test(test_a_diverged_replica_takes_no_reads_even_if_it_lacks_no_wal),
         cmocka_unit_test(test_an_isolated_replica_takes_reads_for_30_seconds),
         cmocka_unit_test(test_a_former_primary_in_the_same_minority_does_not_help),
         cmocka_unit_test(test_a_majority_without_a_primary_is_not_isolated),
