@@ -30,9 +30,10 @@ void check_watch_room(void)
 {
     EACH_NODE (node) {
         const bool has_caught_up = node->shown.oldest.lsn + SEGMENT_BYTES > node->at.lsn;
+        const uint32_t parts = node == site.primary ? 2 : 3; /* It prepares for a last moment. */
 
         node->was_short = (node->was_short && !has_caught_up) ||
-                          disk_free_segments(node) <= disk_total_segments(node) / 2;
+                          disk_free_segments(node) <= disk_total_segments(node) / parts;
     }
     if (site.primary != NULL && is_warned(site.primary)) {
         warned_ms = now_ms();
