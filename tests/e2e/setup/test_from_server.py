@@ -46,7 +46,8 @@ def test_a_server_becomes_a_cluster_that_survives_its_loss():
             setup, code = begin(n1, f"env PGBATONCTL_KILL_AT=before:stop {SETUP}")
             succeed(n3, JOIN, code)
             setup.communicate(timeout=one_server.PATIENCE)
-            wait_for(lambda: "nobody can be primary" in n2.log() + n3.log(), "cluster without n1")
+            awaited = f"waits for its partner {n1.net.addresses['n1']}:"
+            wait_for(lambda: awaited in n2.log() and awaited in (n3.log() or ""), "wait for n1")
             succeed(n1, SETUP)
             assert wait_until_whole(machines)[0] is n1
             one_server.wait_for_an_order(n1)
