@@ -94,10 +94,10 @@ class BatonLab(lab.AlwaysBareLab):
 
 
 class QuorumLab(BatonLab):
-    """The same with synchronous commits, so that a proof replaces the wait for the lease."""
+    """The same with synchronous commits and strict reads, as a new cluster has them."""
 
     settings_text = "ttl 2, synchronous_mode quorum, without TLS and backups"
-    dcs = {"synchronous_mode": "quorum"}
+    dcs = {"synchronous_mode": "quorum", "strict_reads": True}
 
     def wait_until_ready(self):
         self.wait_until_synchronous()
