@@ -234,6 +234,8 @@ struct ha_wal_check {
     uint64_t epoch;           /* 0: this node is not the primary. */
     uint64_t start_wall_ms;   /* This start was checked last. */
     struct pg_position had;   /* Its WAL has come this far in this epoch. */
+    uint64_t heard_lsn;       /* The same, as the replicas told it while it was stopped, ... */
+    uint64_t heard_wall_ms;   /* ... for the first time then. */
     uint64_t down_ms;         /* It was last seen down in a pause then, and is unchecked; or 0. */
     struct pg_wal_loss found; /* The record does not name this loss yet. */
 };
