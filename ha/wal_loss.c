@@ -132,23 +132,26 @@ uint64_t wal_loss_find_keeper(const struct ha *ha)
 
 /* --- The primary checks its starts. --- */
 
-static void raise_had(struct ha_wal_check *check, struct pg_position position)
+static void raise_had(struct ha *ha, struct pg_position position)
 {
-    if (position.timeline == check->had.timeline) {
-        check->had.lsn = u64_max(check->had.lsn, position.lsn);
+    struct ha_wal_check *check = &ha->wal_check;
+
+    if (position.timeline == check->had.timeline && position.lsn > check->heard_lsn) {
+        check->heard_lsn = position.lsn;
+        check->heard_wall_ms = ha->wall_ms;
     }
 }
 
 /* A daemon that has just started has seen no WAL, and a snapshot takes the high-water mark back.
- * But all that a replica has while this server is stopped is from before the next start. */
+ * But the replicas still have what it wrote. */
 static void note_what_others_have(struct ha *ha)
 {
-    struct ha_wal_check *check = &ha->wal_check;
+    const struct ha_wal_check *check = &ha->wal_check;
     const struct pg_high_water *mark = &ha->facts.high_water;
     const struct ha_status *own = ha_known_status(ha, ha->self);
 
     if (mark->marker_epoch == check->epoch && mark->lsn != PG_OUT_OF_REACH_LSN) {
-        raise_had(check, (struct pg_position){.timeline = mark->timeline, .lsn = mark->lsn});
+        raise_had(ha, (struct pg_position){.timeline = mark->timeline, .lsn = mark->lsn});
     }
     for (uint32_t i = 0; i < ha->peer_count; i++) {
         const struct ha_status *status = &ha->peers[i].status;
@@ -156,8 +159,8 @@ static void note_what_others_have(struct ha *ha)
         if (status != own && status->data == PG_DATA_VALID && status->in_recovery &&
             status->marker_epoch == check->epoch && !wal_loss_divides(status, own)) {
             raise_had(
-                check, (struct pg_position){
-                           .timeline = status->position.timeline, .lsn = status->replayed_lsn});
+                ha, (struct pg_position){
+                        .timeline = status->position.timeline, .lsn = status->replayed_lsn});
         }
     }
 }
@@ -169,8 +172,13 @@ static uint64_t find_loss(const struct ha *ha)
 {
     const struct pg_wal_start *start = &ha->facts.wal_start;
     const struct pg_wal_loss *known = &ha->facts.record.wal_loss;
-    const struct pg_position had = ha->wal_check.had;
+    const struct ha_wal_check *check = &ha->wal_check;
+    struct pg_position had = check->had;
 
+    /* The daemon notices a start by hand late, and a replica may have streamed from it by then. */
+    if (check->heard_wall_ms < start->wall_ms) {
+        had.lsn = u64_max(had.lsn, check->heard_lsn);
+    }
     if (start->reset_lsn > ha->cluster.served.served_at.lsn &&
         !(has_lost(known) && known->lsn >= start->reset_lsn)) {
         return start->reset_lsn;
@@ -193,6 +201,7 @@ static void check_start(struct ha *ha)
     }
     check->start_wall_ms = start->wall_ms;
     check->had = ha->facts.position;
+    check->heard_lsn = check->heard_wall_ms = 0;
     check->down_ms = 0;
 }
 

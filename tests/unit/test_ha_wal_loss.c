@@ -55,12 +55,13 @@ static void stop_in_a_pause(uint32_t count)
 static void start_at(uint64_t lsn, bool was_reset)
 {
     struct lab_pg *pg = postgres(PRIMARY);
+    const uint64_t wall_ms = lab_node(lab, PRIMARY)->ha->wall_ms;
 
     pg->lsn = lsn;
     lab_starts_by_hand(lab, PRIMARY);
-    pg->facts.postmaster_start_wall_ms = lab->now_ms;
+    pg->facts.postmaster_start_wall_ms = wall_ms;
     pg->facts.wal_start = (struct pg_wal_start){
-        .wall_ms = lab->now_ms, .checkpoint_lsn = lsn, .reset_lsn = was_reset ? lsn : 0};
+        .wall_ms = wall_ms, .checkpoint_lsn = lsn, .reset_lsn = was_reset ? lsn : 0};
     lab_run(lab, TTL_MS);
 }
 
@@ -155,6 +156,25 @@ static void test_a_new_daemon_learns_from_the_replicas_what_it_had(void **state)
     assert_held(CANDIDATE, 1);
 }
 
+/* The server has run all the time, and the new daemon finds it late. */
+static void test_wal_that_the_replicas_got_after_the_start_is_no_loss(void **state)
+{
+    struct lab_pg *pg;
+
+    (void)state;
+    stop_in_a_pause(3);
+    pg = postgres(PRIMARY);
+    lab_daemon_dies(lab, PRIMARY);
+    lab_daemon_starts(lab, PRIMARY);
+    lab_run(lab, TTL_MS);
+    lab_starts_by_hand(lab, PRIMARY);
+    pg->facts.postmaster_start_wall_ms = 1;
+    pg->facts.wal_start = (struct pg_wal_start){.wall_ms = 1, .checkpoint_lsn = pg->lsn - 50000};
+    lab_run(lab, TTL_MS);
+    assert_int_equal(pg->facts.record.wal_loss.wall_ms, 0);
+    assert_int_equal(postgres(CANDIDATE)->upstream, PRIMARY);
+}
+
 static void test_a_replica_that_was_off_is_held_when_it_returns(void **state)
 {
     (void)state;
@@ -228,6 +248,7 @@ int main(void)
         cmocka_unit_test(test_reinit_chooses_the_data_of_the_primary),
         cmocka_unit_test(test_no_held_replica_takes_over_automatically),
         cmocka_unit_test(test_a_new_daemon_learns_from_the_replicas_what_it_had),
+        cmocka_unit_test(test_wal_that_the_replicas_got_after_the_start_is_no_loss),
         cmocka_unit_test(test_a_replica_that_was_off_is_held_when_it_returns),
         cmocka_unit_test(test_replicas_follow_again_after_a_start_without_a_loss),
         cmocka_unit_test(test_replicas_do_not_wait_for_a_check_that_cannot_come),
