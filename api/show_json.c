@@ -465,6 +465,17 @@ static void put_long_work(
     put(item, "long_work", work);
 }
 
+/* True if this replica has no ready copy of a logical slot for which a switchover would wait. */
+static bool lacks_slot_copy(const struct ha_view *view, const struct ha_status *status)
+{
+    for (uint32_t i = 0; i < view->member_count; i++) {
+        if (view->members[i].leader && view->members[i].status.slots_idle) {
+            return false;
+        }
+    }
+    return status->slots_unready && !status->slots_idle;
+}
+
 static json_t *make_member(const struct show *show, const struct ha_member_view *member)
 {
     const struct ha_status *status = &member->status;
@@ -491,6 +502,8 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     put_object_text(item, "tags", status->tags);
     put_altered(item, status->clients.altered);
     put_if(item, "has_failover_slots", status->has_failover_slots);
+    put_if(item, "has_consumed_slots", status->slots_consumed);
+    put_if(item, "lacks_slot_copy", !member->leader && lacks_slot_copy(show->view, status));
     if (!member->leader && status->upstream != 0) {
         put_upstream(item, show->view, status->upstream);
     }

@@ -256,6 +256,14 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
             "Otherwise pass --lose-commits",
             member_field(leader, "name"));
     }
+    if (change->demotes && member_flag(leader, "has_consumed_slots")) {
+        return ctl_error(
+            "a logical slot without `failover` has a consumer on %s. The other cluster gets no "
+            "copy of that slot, so the consumer would skip changes there. Give the slot "
+            "`failover`, or drop it, or add it to ignore_slots to demote anyway; "
+            "pg_replication_slots lists the slots",
+            member_field(leader, "name"));
+    }
     /* In each planned change of the site, the leader asks for this very command. */
     if (!change->demotes && member_field(leader, "problem")[0] != '\0' &&
         !told_has(cluster, leader, FINDING_NO_WAL_FROM_SITE)) {

@@ -161,6 +161,20 @@ static enum stop_answer judge_primary(const struct stop_question *question, stru
     return STOP_NOT_NOW;
 }
 
+/* Unlike a switchover, a stop does not wait for the copies. */
+static enum stop_answer judge_slots(const struct stop_question *question, struct text *why)
+{
+    for (const struct node *at = first(question->cluster); at != NULL; at = at->next) {
+        if (may_lead(question, at) && !member_flag(at, "lacks_slot_copy")) {
+            return STOP_OK;
+        }
+    }
+    text_add(
+        why, "it is the primary, and no replica has a usable copy of a logical slot yet; wait for "
+             "that, or see what `" CTL_NAME " list` advises");
+    return STOP_NOT_NOW;
+}
+
 static bool streams(const struct node *member)
 {
     return text_equal(member_field(member, "state"), "streaming");
@@ -270,8 +284,8 @@ enum stop_answer stop_judge(const struct stop_question *question, struct text *w
 {
     /* Without a primary a node may not know the members, so the layout comes second. */
     static enum stop_answer (*const rules[])(const struct stop_question *, struct text *) = {
-        judge_cluster, judge_layout, judge_votes,  judge_primary,
-        judge_commits, judge_copies, judge_archive};
+        judge_cluster, judge_layout,  judge_votes,  judge_primary,
+        judge_slots,   judge_commits, judge_copies, judge_archive};
 
     for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
         const enum stop_answer answer = rules[i](question, why);

@@ -67,6 +67,18 @@ static void test_the_others_need_a_primary(void **state)
         STOP_NOT_NOW, "n2 lags");
 }
 
+#define LACKING(name) REPLICA(name, UP ", lacks_slot_copy: true")
+
+static void test_the_primary_waits_until_a_replica_has_its_logical_slots(void **state)
+{
+    (void)state;
+    expect(
+        "n1", "members: [" PRIMARY LACKING("n2") LACKING("n3") "]", "{}", STOP_NOT_NOW,
+        "logical slot");
+    expect("n2", "members: [" PRIMARY LACKING("n2") LACKING("n3") "]", "{}", STOP_OK, "n1 stays");
+    expect("n1", WITH(LACKING("n3")), "{}", STOP_OK, "takes over");
+}
+
 static void test_commits_must_go_on(void **state)
 {
     (void)state;
@@ -128,6 +140,7 @@ int main(void)
         cmocka_unit_test(test_each_node_of_a_whole_cluster_may_stop),
         cmocka_unit_test(test_only_voters_that_stay_make_the_majority),
         cmocka_unit_test(test_the_others_need_a_primary),
+        cmocka_unit_test(test_the_primary_waits_until_a_replica_has_its_logical_slots),
         cmocka_unit_test(test_commits_must_go_on),
         cmocka_unit_test(test_the_only_replica_that_streams_waits_for_another_one),
         cmocka_unit_test(test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica),

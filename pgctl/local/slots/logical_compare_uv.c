@@ -247,7 +247,9 @@ static enum demand find_demand(struct local *local, const struct sql_result *res
     if (read_flag(result, row, COLUMN_FAILOVER)) {
         return DEMAND_COPY;
     }
-    return local->slots.copies_ordinary ? demand_ordinary(local, result, row) : DEMAND_NOTHING;
+    return local->slots.copies_ordinary || logical_find(local->logical, name) != NULL
+               ? demand_ordinary(local, result, row)
+               : DEMAND_NOTHING;
 }
 
 /* The copy of a slot that was just dropped would keep WAL on the next primary for ever. */

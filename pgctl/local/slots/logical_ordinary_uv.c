@@ -124,7 +124,7 @@ static enum slot_care judge(struct local *local, struct logical_slot *slot)
     if (here->kind == LOGICAL_KIND_PHYSICAL || here->is_unready) {
         return SLOT_CARE_LOST;
     }
-    if (!local->slots.copies_ordinary || !here->may_keep) {
+    if (!here->may_keep) {
         return SLOT_CARE_NONE;
     }
     return slot_care_judge(
@@ -173,7 +173,9 @@ void logical_judge_ordinary(struct local *local)
         struct logical_slot *slot = &logical->slots[i];
 
         if (cares[i] != slot->care) {
-            log_change(slot, cares[i]);
+            if (local->slots.count != 0) {
+                log_change(slot, cares[i]);
+            }
             slot->care = cares[i];
             local->slots_ms = 0; /* slots_uv.c names the slots that a failover would lose. */
         }

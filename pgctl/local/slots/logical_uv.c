@@ -332,7 +332,7 @@ static void tell(struct local *local)
     if (!facts->in_recovery) {
         found = logical->wait.found;
     }
-    facts->slots_wait = false;
+    facts->slots_wait = facts->slots_consumed = false;
     facts->slots_unready = has_copies && !local->slots.needs_no_copies &&
                            (explain_trouble(local, &found) || logical_lacks_news(local));
     facts->slots_idle = !facts->slots_unready && are_idle(local);
@@ -348,6 +348,7 @@ static void tell(struct local *local)
             facts->slots_wait = logical_site_explain(local, slot, &found) || facts->slots_wait;
         } else {
             explain_primary(slot, &found);
+            facts->slots_consumed = facts->slots_consumed || slot_care_is_needed(slot->care);
         }
     }
     /* One restart should bring all copies, and more of them may be a round behind. */
@@ -419,7 +420,8 @@ static bool read_flag(const struct sql_result *result, uint32_t row, enum column
     return text_equal(sql_cell(result, row, column), "t");
 }
 
-/* A slot here that has a word stays in the list even if it is ignored by now. Then the primary
+/* Beside an older member no slot gets its first word, but one that has a word keeps its copies. A
+ * slot here that has a word stays in the list even if it is ignored by now. Then the primary
  * removes that word, and a standby its copy. */
 static enum slot_care read_care(
     const struct local *local, const char *word, const struct logical_side *side, bool is_here)
@@ -611,6 +613,12 @@ static void take_failure(struct local *local, const struct sql_result *result)
     }
 }
 
+/* Of the settings, of this server, or of the primary. */
+static bool has_slots(const struct local *local)
+{
+    return local->logical->count > 0 || local->slots.failover_slots != 0;
+}
+
 static void on_there(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -623,7 +631,10 @@ static void on_there(void *owner, const struct sql_result *result)
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {
-        take_failure(local, result);
+        /* Otherwise a primary that is about to stop has only asked for a last look. */
+        if (has_slots(local)) {
+            take_failure(local, result);
+        }
         logical_end_round(local);
         return;
     }
@@ -719,12 +730,6 @@ static bool has_role(const struct local *local)
     return facts->in_recovery ? local->following &&
                                     (pg_is_streaming(facts) || logical_is_in_standby_cluster(local))
                               : facts->writable;
-}
-
-/* Of the settings, of this server, or of the primary. */
-static bool has_slots(const struct local *local)
-{
-    return local->logical->count > 0 || local->slots.failover_slots != 0;
 }
 
 static bool needs_copies(const struct local *local)

@@ -91,7 +91,7 @@ def wait_for_copies(lab, slot):
             for name in lab.replicas())
 
     lab.wait_for(are_ready, "the copies")
-    lab.wait_until_synchronous()
+    lab.wait_until_healthy()
 
 
 def until_accepted(lab, old, candidate):
@@ -126,6 +126,7 @@ def test_a_switchover_waits_for_the_copy_of_a_new_slot_and_its_connector_misses_
     assert 'slot "cdc" dropped' not in lab.nodes[old].log.read_text()
     assert "is blocked" not in lab.ctl("why").stdout
 
+    lab.wait_until_synchronous()
     insert(lab, 102, 201)
     lab.kill_node(new)
     lab.wait_for_another_primary(new)
@@ -184,6 +185,9 @@ def test_without_its_copy_a_slot_with_a_reader_refuses_planned_changes_but_no_fa
         lab.wait_for(
             lambda: "logical slot" in lab.ctl("ok-to-stop", old, check=False).stdout, "not now")
         assert lab.ctl("ok-to-stop", old, check=False).returncode == 1
+        lab.wait_for(lambda: lab.members()[old].get("has_consumed_slots"), "its status")
+        refused = lab.ctl("demote-cluster", "--restore-command", "false", check=False, on=old)
+        assert "would skip changes" in refused.stderr
         refused = lab.ctl("switchover", "--candidate", new, "--force", check=False)
         assert refused.returncode != 0 and "ignore_slots" in refused.stdout + refused.stderr
         lab.kill_node(old)
