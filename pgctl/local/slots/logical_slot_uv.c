@@ -227,6 +227,7 @@ static void on_placed(void *owner, const struct sql_result *result)
         note_refusal(local, result);
     } else {
         local->logical->has_placed = true;
+        local->slots_ms = 0; /* So slots_uv.c never takes it for the new slot of a user. */
         local->logical->is_asked |= current(local)->is_ordinary; /* It lacks its word yet. */
         if (!local->facts.in_recovery) {
             current(local)->why[0] = '\0'; /* It may be from its time as a standby. */
