@@ -73,8 +73,8 @@ static bool is_complete(const struct node *events, const struct node *rows)
             (void)ctl_error(
                 "the list may be incomplete, because \"%s\" has not reported what the change to "
                 "epoch %s has lost; it does so when it is rewound, or rebuilt by `reinit`, which "
-                "saves them first. But nothing lists or saves what a snapshot has undone. If its "
-                "data are gone, run "
+                "saves those transactions first. Commits that a return to a snapshot has removed "
+                "are never listed. If its data are gone, run "
                 "`" CTL_NAME " lost --acknowledge`",
                 member_field(loss, "node"), member_field(loss, "epoch"));
             complete = false;

@@ -283,9 +283,9 @@ void story_add_loss(const struct event_change *change, struct event_loss loss, s
     if (change->testimony.has_other_wal) {
         text_addf(
             out,
-            "perhaps all commits since a snapshot or another loss of WAL, because %s has other WAL "
-            "than %s had",
-            change->to, change->from);
+            "perhaps all commits that only %s had since a snapshot or another loss of WAL, because "
+            "%s has different WAL",
+            change->from, change->to);
         return;
     }
     text_addf(out, "perhaps the last commits of %s", change->from);
