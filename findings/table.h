@@ -243,6 +243,10 @@ ROW(PAUSE_NEEDS_UPGRADE, PAUSE, WARNING, 0,
 
 TOPIC(REPLICATION, "Replication")
 ROW(WAL_END_UNKNOWN, REPLICATION, WARNING, STATE, "cannot tell where its WAL ends: {why}", "")
+ROW(DELAY_STOPS_READS, REPLICATION, NOTE, 0,
+    "it has recovery_min_apply_delay, so it fails /replica and gets no reads from a load balancer",
+    "if it is to take reads, run " CTL("settings set tags.noloadbalance=false") " there; "
+    "true ends this note")
 ROW(REPLAY_PAUSED, REPLICATION, WARNING, STATE,
     "its replay is paused", "run `SELECT pg_wal_replay_resume()` there")
 ROW(REPLAY_PAUSED_BY_HAND, REPLICATION, WARNING, STATE,

@@ -167,6 +167,10 @@ static void collect_settings(const struct ha *ha, struct findings *found)
     if (ha->settings.fault[0] != '\0') {
         findings_add(found, FINDING_RELOAD_FAILED, ha->settings.fault);
     }
+    if (ha->facts.in_recovery && ha->facts.has_apply_delay && !ha->settings.balances_if_delayed &&
+        !ha->settings.noloadbalance) {
+        findings_add(found, FINDING_DELAY_STOPS_READS);
+    }
     if (ha->settings.waiting[0] != '\0') {
         findings_add(found, FINDING_DAEMON_NEEDS_RESTART, ha->settings.waiting);
     }

@@ -21,6 +21,8 @@ def test_a_delayed_replica_takes_reads_only_if_its_tag_says_so(lab):
     expect(lab, delayed, 503)
     assert lab.status(delayed, "/read-only") == lab.status(delayed, "/quorum") == 503
     assert lab.status(other, "/replica") == 200
+    lab.wait_for(lambda: "tags.noloadbalance=false" in str(lab.rest(other, "/cluster")[1]),
+                 "the note that says why")
     change(lab, delayed, {"tags": {"noloadbalance": False}})
     expect(lab, delayed, 200)
     change(lab, delayed, {"tags": {"noloadbalance": None}})
