@@ -194,7 +194,7 @@ bootstrap:
     #port_probe_interval: 30
     # There is no race: the leader chooses the next primary. (no effect)
     #primary_race_backoff: 0
-    # With on and quorum a commit waits until replicas have it, and a failover loses none. With on it waits for chosen replicas, with quorum for the quickest. (off|on|quorum; default off; reload)
+    # With on and quorum a commit waits until replicas have it, and a failover loses none. With on it waits for chosen replicas, with quorum for the quickest. A new cluster stores quorum unless its settings name a mode. (off|on|quorum; default off; reload)
     #synchronous_mode: off
     # With true, commits wait for a replica if none is there. With false they do not wait. (default false; reload)
     #synchronous_mode_strict: false
@@ -206,7 +206,7 @@ bootstrap:
     #manage_synchronized_standby_slots: false
     # With true the other site has the same tls.authority_secret, so the nodes verify servers even in a standby cluster. invite-cluster sets it for both sites. (default false; reload)
     #shared_authority: false
-    # With synchronous_mode a lost primary is replaced before its lease has ended, and for that time it may still be read. With true the next primary waits. (default false; reload)
+    # With true, which a new cluster stores, the next primary waits for the lease of the old one. With false a synchronous failover is faster, but clients can read old rows there. (default false; reload)
     #strict_reads: false
     # A primary without a majority keeps serving while every member that runs PostgreSQL answers it. (default false; reload)
     #failsafe_mode: false
@@ -229,7 +229,7 @@ bootstrap:
       #node: n1
       # The words after pgbatonctl that take that command back. (reload)
       #back: restore --undo
-    # The slot of a member that has vanished is kept this long, and so is an unknown slot whose reader has left. (0..31536000; default 30min; reload)
+    # The slot of a member that has vanished is kept this long, and so is an unknown slot without a consumer, and the copy of an ordinary logical slot without one. (0..31536000; default 30min; reload)
     #member_slots_ttl: 30min
     # Every node has these slots, so that a reader or subscriber goes on at the next primary. There may be 256. (reload)
     #slots: {archive: {type: physical}}
@@ -261,7 +261,7 @@ bootstrap:
       #directory: /srv/backup
       # This many full backups are kept, with all later backups and WAL. Without it, pgbackrest.conf says what expires. (1..9999999; reload)
       #keep: 2
-      # A restore can go back at least this many days, even if that takes more full backups than auto_backup.keep. These expire early if their volume is nearly full. `setup` sets 7. (0..36500; default 0; reload)
+      # A restore can go back at least this many days, even if that takes more full backups than auto_backup.keep. These expire early if their volume is nearly full. `setup` and `backup enable` set 7. (0..36500; default 0; reload)
       #keep_days: 0
       # A backup is due this often. (10..31536000; default 24h; reload)
       #every: 24h
@@ -271,9 +271,9 @@ bootstrap:
       #full_every: 7d
       # The directory counts only if it has the folder pgbaton/STANZA, so that a mount point without its volume gets no backups. `setup` and `backup enable` make it, and set this. (default false; reload)
       #require_mark: false
-      # After each full backup the primary reads the whole repository, before anything expires. An object store may bill that. `setup` sets this. (default false; reload)
+      # After each full backup the primary reads the whole repository, before anything expires. An object store may bill that. `setup` and `backup enable` set this. (default false; reload)
       #verify: false
-      # Backups use zstd, and half of the processors up to four. Your own options of pgBackRest win. `setup` sets this for a new stanza. (default false; reload)
+      # Backups use zstd, and half of the processors up to four. Your own options of pgBackRest win. `setup` and `backup enable` set this for a new stanza. (default false; reload)
       #fast: false
       # If WAL that waits for the archive is about to fill the disk, pgbaton drops it to keep the database running. You cannot restore to a time between then and the next backup. `setup` sets this. (default false; reload)
       #allow_gap: false
@@ -283,7 +283,7 @@ bootstrap:
     #postgresql: {use_pg_rewind: true, parameters: {max_connections: 200}}
   # What makes the first data directory: initdb, or the name of a section here with a command that restores a backup, and with recovery_conf. (default initdb; new cluster)
   #method: initdb
-  # The options of initdb: flags, and {option: value}; or a map of options. Unless they are given, auth-local is peer and auth-host is scram-sha-256. (new cluster)
+  # The options of initdb: flags, and {option: value}; or a map of options. Unless they are given, auth-local is peer and auth-host is scram-sha-256, the encoding is UTF8 if the locale allows it, and data checksums are on. no-data-checksums turns them off in every version. (new cluster)
   initdb: [{encoding: UTF8}, data-checksums]
   # Up to PostgreSQL 15 any user can crash all replicas with a logical message of 1 GB. With true, initdb is followed by a change of the catalogue that limits messages to 256 MB. (default false; new cluster)
   #limit_logical_messages: false
@@ -309,7 +309,7 @@ tags:
   #sync_priority: 1
   # New replicas are copied from this node if possible. (default false; reload)
   #clonefrom: false
-  # The health checks for reading answer 503 on this node. (default false; reload)
+  # The health checks for reading answer 503 on this node. recovery_min_apply_delay implies this tag, unless you set it to false. (default false; reload)
   #noloadbalance: false
   # This replica streams from the member with this name if possible, else from the primary. (reload)
   #replicatefrom: n2

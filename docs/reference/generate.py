@@ -308,7 +308,7 @@ def check_rest(text: dict[str, Any]) -> None:
     # health.c finds the last three without its tables.
     require_same("health checks", {*checks, "", "read-only", "health"},
                  set(re.findall(r"`/([\w-]*)`", " ".join(text["health"]))))
-    fields = re.findall(r'(?:field_text\(body|read_flag\(body|text_equal\(field->key), "([\w-]+)"',
+    fields = re.findall(r'(?:(?:field_text|read_flag)\(\s*body|text_equal\(field->key), "([\w-]+)"',
                         (ROOT / "api/request.c").read_text())
     described = itertools.chain.from_iterable(call.get("fields", {}) for call in text["call"])
     require_same("fields", set(fields), set(described))
