@@ -395,6 +395,7 @@ struct conf_dynamic {
     bool synchronous_mode_strict;
     bool manage_synchronized_standby_slots;
     int synchronous_cross_site; /* The place among its words. */
+    bool self_signed_tls;
     bool shared_authority;
     bool strict_reads;
     int64_t synchronous_node_count;

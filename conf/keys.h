@@ -616,6 +616,9 @@
       "false", NULL, RELOAD,                                                                       \
       "With true, the subscriber of a slot with failover gets a commit only when all synchronous " \
       "replicas have it. It needs synchronous_mode, and PostgreSQL 17 or later.")                  \
+    X("self_signed_tls", "", BOOL, self_signed_tls, "", "false", NULL, RELOAD,                     \
+      "With true, PostgreSQL offers TLS with a self-signed certificate, unless your settings say " \
+      "otherwise. A new cluster without tls.authority_secret stores true.")                        \
     X("shared_authority", "", BOOL, shared_authority, "", "false", NULL, RELOAD,                   \
       "With true the other site has the same tls.authority_secret, so the nodes verify servers "   \
       "even in a standby cluster. invite-cluster sets it for both sites.")                         \

@@ -486,6 +486,7 @@ static bool may_be_foreign(const struct node *root, const char *path)
         {"pgbouncer_nodes",                  NULL                  },
         {"port_probe_interval",              NULL                  },
         {"raft.wait_for_partners",           NULL                  },
+        {"self_signed_tls",                  NULL                  },
         {"shared_authority",                 NULL                  },
         {"tls",                              "tls.authority_secret"},
         {"tuned_for",                        NULL                  },

@@ -885,6 +885,9 @@ ROW(PARAMETER_REFUSED, PARAMETERS, WARNING, SETTING,
     NOT_IN_EFFECT "postgresql.parameters.{*parameter}: PostgreSQL says: {why}", "")
 ROW(SETTINGS_STOP_START, PARAMETERS, WARNING, SETTING,
     NOT_IN_EFFECT "PostgreSQL would not start: {why}", "")
+ROW(TLS_FILES_REFUSED, PARAMETERS, WARNING, 0,
+    "PostgreSQL cannot load its files for TLS, and " WORDS_NO_START ": {why};",
+    "repair or restore that file, and run " CTL("reload"))
 ROW(SETTINGS_TAKEN_BACK, PARAMETERS, WARNING, SETTING,
     NOT_IN_EFFECT "it has the settings of its last start until a reload, because it did not start "
     "with the new ones: {why}", "")
