@@ -43,6 +43,7 @@ struct plan {
     const char *ttl;            /* Whole seconds; NULL: by the mode and the size. */
     bool has_failover_slots;    /* Its PostgreSQL knows logical slots with `failover`. */
     const char *vip;            /* NULL: none. */
+    bool has_proxy_machines;    /* Its HAProxy serves the clients of other machines. */
     const struct node *tls;     /* That section of the settings; NULL: none. */
     bool has_pgbouncers;        /* One on each node with a PostgreSQL. */
     const char *databases_file; /* There the daemon tells PgBouncer the address of the primary. */

@@ -304,6 +304,7 @@ static int write_proxies(void *argument)
     if (recall_port(job, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
+    job->plan.has_proxy_machines = job->choice.proxy_vip != NULL;
     proxies_add_haproxy(plan, &ctl->text);
     status = write_beside(ctl, PROXIES_HAPROXY_FILE, clients, &ctl->text, &err);
     if (status == STATUS_OK) {

@@ -87,6 +87,12 @@ def now():
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
+def open_to_the_network(haproxy_file):
+    """HAProxy's settings as for a proxy machine, which tests reach at its address."""
+    ports = f"{WRITE_PORT}|{READ_PORT}|{STATS_PORT}"
+    return re.sub(rf"bind 127\.0\.0\.1:(?=({ports})\n)", "bind *:", haproxy_file)
+
+
 def dsn(host, port=POSTGRES_PORT):
     return f"host={host} port={port} user={USER} password={PASSWORD} dbname=postgres"
 
@@ -947,7 +953,7 @@ class Lab:
     @contextlib.contextmanager
     def haproxy(self, primary_check="/primary", replica_check="/replica?"):
         """HAProxy on the client, with the shipped settings, until the end of the block."""
-        text = (ROOT / "conf/haproxy.cfg").read_text()
+        text = open_to_the_network((ROOT / "conf/haproxy.cfg").read_text())
         text = re.sub(r"10\.0\.0\.(?=\d+:)", net.SUBNET, text)
         text = text.replace("OPTIONS /primary", f"OPTIONS {primary_check}")
         text = text.replace("uri-lf /replica?", f"uri-lf {replica_check}")
