@@ -305,9 +305,9 @@ END
 
 # The shipped file, with this machine's ports. It runs as the user of the demo, and has no syslog.
 write_haproxy() {
-    sed -e "s/bind \*:5000/bind 127.0.0.1:$write_port/" \
-        -e "s/bind \*:5001/bind 127.0.0.1:$read_port/" \
-        -e "s/bind \*:7000/bind 127.0.0.1:$stats_port/" \
+    sed -e "s/bind 127.0.0.1:5000/bind 127.0.0.1:$write_port/; t" \
+        -e "s/bind 127.0.0.1:5001/bind 127.0.0.1:$read_port/; t" \
+        -e "s/bind 127.0.0.1:7000/bind 127.0.0.1:$stats_port/; t" \
         -e "s/\<7002\>/$open_port/g" \
         -e '/^ *user haproxy$/d' -e '/^ *group haproxy$/d' \
         -e '/^ *log /d' "$root/conf/haproxy.cfg" >"$demo/haproxy.cfg"

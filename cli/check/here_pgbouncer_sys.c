@@ -103,6 +103,15 @@ static void look_at_way(const struct conf_pgbouncer *conf, const char *host, str
     }
 }
 
+static bool mixes_statements(struct query *settings)
+{
+    const bool resets = text_equal(setting(settings, "server_reset_query_always"), "1") &&
+                        text_equal(setting(settings, "server_reset_query"), "DISCARD ALL");
+
+    return !text_equal(setting(settings, "pool_mode"), "session") && !resets &&
+           strtoull(setting(settings, "max_prepared_statements"), NULL, 10) == 0;
+}
+
 void here_look_at_pools(
     const struct conf *conf, const struct node *config, uint32_t member_count, struct check *check)
 {
@@ -116,8 +125,7 @@ void here_look_at_pools(
         if (settings == NULL) {
             continue;
         }
-        if (!text_equal(setting(settings, "pool_mode"), "session") &&
-            strtoull(setting(settings, "max_prepared_statements"), NULL, 10) == 0) {
+        if (mixes_statements(settings)) {
             check_find(check, "PgBouncer", "", FINDING_POOLER_MIXES_STATEMENTS, host);
         }
         if (pgbouncer->directory == NULL && pgbouncer->databases_file != NULL) {

@@ -236,6 +236,10 @@ static enum status write_proxy_file(const char *path, const char *text, struct e
     }
     (void)printf(
         "%s has the present members. Copy it to the machines with HAProxy, and reload it.\n", path);
+    if (proxies_haproxy_is_local(text)) {
+        (void)printf("It binds to localhost. If your HAProxy serves other machines, first copy its "
+                     "`bind` lines\ninto this file.\n");
+    }
     return STATUS_OK;
 }
 

@@ -57,6 +57,19 @@ static void add_server(
     text_add(out, "\n");
 }
 
+#define LOCAL_BIND "    bind 127.0.0.1:"
+
+static bool binds_port_of_clients(const char *line)
+{
+    return text_starts_with(line, LOCAL_BIND "5000\n") ||
+           text_starts_with(line, LOCAL_BIND "5001\n");
+}
+
+bool proxies_haproxy_is_local(const char *text)
+{
+    return strstr(text, LOCAL_BIND "5000\n") != NULL;
+}
+
 void proxies_add_haproxy(const struct plan *plan, struct text *out)
 {
     for (const char *line = haproxy_sample; *line != '\0'; line = next_line(line)) {
@@ -64,6 +77,12 @@ void proxies_add_haproxy(const struct plan *plan, struct text *out)
         struct server next;
         char rest[128];
 
+        if (plan->has_proxy_machines && binds_port_of_clients(line)) {
+            const char *port = line + strlen(LOCAL_BIND);
+
+            text_addf(out, "    bind *:%.*s\n", (int)strcspn(port, "\n"), port);
+            continue;
+        }
         if (!read_server(line, &server)) {
             text_add_bytes(out, line, (size_t)(next_line(line) - line));
             continue;
@@ -131,6 +150,29 @@ void proxies_add_pgbouncer_tls(const char *store_dir, const char *mode, struct t
         store_dir, mode, store_dir, store_dir, store_dir);
 }
 
+/* The version of PgBouncer is not known here, and an unknown key stops its start. So the file cannot
+ * have max_prepared_statements. The reset protects the clients in every version. */
+static void add_pooling(const struct plan *plan, struct text *out)
+{
+    if (plan->has_pgbouncers) {
+        text_add(out, "listen_addr = *\npool_mode = transaction\n");
+    } else {
+        text_add(
+            out, "; Clients of other machines would pass pg_hba as this machine, and without TLS.\n"
+                 "listen_addr = localhost\n"
+                 "; Each session keeps its server connection, so the pool is as large as the default\n"
+                 "; of max_client_conn. For pool_mode = transaction, 20 is usually enough.\n"
+                 "pool_mode = session\n"
+                 "default_pool_size = 100\n"
+                 "; After a burst of clients the server soon gets its connections back.\n"
+                 "server_idle_timeout = 10\n");
+    }
+    text_add(
+        out, "; With transaction pooling this runs DISCARD ALL after each transaction. Without it a\n"
+             "; client can run another client's prepared statement, or inherit its settings.\n"
+             "server_reset_query_always = 1\n");
+}
+
 void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
 {
     text_add(
@@ -152,10 +194,10 @@ void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
             out,
             "[databases]\n; HAProxy runs on the same machine.\n* = host=127.0.0.1 port=5000\n");
     }
+    text_add(out, "\n[pgbouncer]\n");
+    add_pooling(plan, out);
     text_add(
         out,
-        "\n[pgbouncer]\n"
-        "listen_addr = *\n"
         "listen_port = 6432\n"
         "unix_socket_dir = " LAYOUT_SOCKETS "\n"
         "; The service of Ubuntu 22.04 starts PgBouncer in the background, which needs this file.\n"
@@ -163,7 +205,6 @@ void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
         "pidfile = " LAYOUT_SOCKETS "/pgbouncer.pid\n"
         "auth_type = scram-sha-256\n"
         "auth_file = " LAYOUT_PGBOUNCER_DIR "/userlist.txt\n"
-        "pool_mode = transaction\n"
         "ignore_startup_parameters = extra_float_digits\n"
         "; After a failed login PgBouncer refuses clients until it tries again, even if the next\n"
         "; primary serves by then.\n");

@@ -133,7 +133,7 @@ class Deployment(abc.ABC):
     @contextlib.contextmanager
     def haproxy(self) -> Iterator[None]:
         file = self.cluster.dir / "haproxy.cfg"
-        file.write_text(self.haproxy_file())
+        file.write_text(lab.open_to_the_network(self.haproxy_file()))
         with (self.cluster.dir / "haproxy.log").open("a") as log, self.cluster.running(
             "client", ["haproxy", "-db", "-f", str(file)], stdout=log, stderr=subprocess.STDOUT
         ):
@@ -342,12 +342,15 @@ class Baton(Deployment):
 
     @contextlib.contextmanager
     def pgbouncer_of_client(self) -> Iterator[None]:
-        """With the file that `setup` writes for it, and the two files that this names."""
+        """With the file that `setup` writes for it, but transaction pooling at the address of its
+        machine, and with the two files that this names."""
         self.client = self.client or self.new_machine("client")
         pgbouncers.install(self.client)
         folder = self.client.root / "etc/pgbouncer"
-        shutil.copyfile(self.machines["n1"].root / "etc/pgbaton/pgbouncer.ini",
-                        folder / "pgbouncer.ini")
+        ini = (self.machines["n1"].root / "etc/pgbaton/pgbouncer.ini").read_text()
+        (folder / "pgbouncer.ini").write_text(
+            ini.replace("listen_addr = localhost", "listen_addr = *").replace(
+                "pool_mode = session\ndefault_pool_size = 100", "pool_mode = transaction"))
         roles = self.cluster.sql(None, "SELECT rolname, rolpassword FROM pg_authid"
                                  " WHERE rolname = ANY(%s)", list(pools.DRIVERS))
         (folder / "userlist.txt").write_text(

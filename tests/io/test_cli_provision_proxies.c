@@ -28,6 +28,27 @@ static void test_the_example_of_haproxy_is_what_setup_writes(void **state)
     assert_string_equal(want, have);
 }
 
+static void test_only_proxy_machines_open_the_ports_of_the_clients(void **state)
+{
+    struct plan plan = {.nodes = {{.name = "n1", .address = "10.0.0.1"}}, .node_count = 1};
+    static char bytes[PROXIES_BYTES];
+    struct text text;
+
+    (void)state;
+    text_init(&text, bytes, sizeof bytes);
+    proxies_add_haproxy(&plan, &text);
+    assert_null(strstr(bytes, "bind *"));
+    assert_true(proxies_haproxy_is_local(bytes));
+    plan.has_proxy_machines = true;
+    text_init(&text, bytes, sizeof bytes);
+    proxies_add_haproxy(&plan, &text);
+    assert_false(proxies_haproxy_is_local(bytes));
+    assert_non_null(strstr(bytes, "\nlisten primary\n    bind *:5000\n    #"));
+    assert_non_null(strstr(bytes, "\nlisten replicas\n    bind *:5001\n    balance"));
+    assert_non_null(strstr(bytes, "\n    bind 127.0.0.1:7000\n"));
+    assert_non_null(strstr(bytes, "\n    bind 127.0.0.1:7002\n"));
+}
+
 static void test_a_change_of_members_keeps_what_the_user_has_written(void **state)
 {
     static const char before[] =
@@ -121,6 +142,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_example_of_haproxy_is_what_setup_writes),
+        cmocka_unit_test(test_only_proxy_machines_open_the_ports_of_the_clients),
         cmocka_unit_test(test_a_change_of_members_keeps_what_the_user_has_written),
         cmocka_unit_test(test_a_change_of_members_gives_the_file_that_setup_would_write),
         cmocka_unit_test(test_pgbouncer_leads_to_the_vip_or_to_haproxy),

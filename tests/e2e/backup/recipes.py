@@ -186,6 +186,7 @@ def test_clients_are_served_in_each_way(cluster):
         cluster.restart_pgbouncer(node)
     write(cluster.client, "/etc/haproxy/haproxy.cfg",
           (first.root / "etc/pgbaton/haproxy.cfg").read_text())
+    succeed(cluster.client, cluster.line("haproxy", "s/bind").replace("pgbaton/", "haproxy/"))
     cluster.restart_haproxy()
     cluster.wait_until_clients_are_served()
 

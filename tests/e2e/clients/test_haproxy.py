@@ -13,7 +13,7 @@ import pytest
 
 import net
 from haproxy_helpers import CLOCK, SHIPPED, servers
-from lab import PATIENCE, READ_PORT, STATS_PORT, WRITE_PORT, dsn
+from lab import PATIENCE, READ_PORT, STATS_PORT, WRITE_PORT, dsn, open_to_the_network
 from release import Release
 
 IS_BARE = True
@@ -24,7 +24,7 @@ SHIFT = 100  # Of the ports of a second HAProxy.
 def haproxy(lab, text, shift=0, environment=None, options=()):
     """On the client. It yields the process, and a session through it to the primary."""
     settings = lab.dir / f"haproxy{shift}.cfg"
-    settings.write_text(re.sub(r"10\.0\.0\.(?=\d+:)", net.SUBNET, text))
+    settings.write_text(re.sub(r"10\.0\.0\.(?=\d+:)", net.SUBNET, open_to_the_network(text)))
     address = dsn(lab.net.addresses["client"], WRITE_PORT + shift)
     command = ["haproxy", "-db", "-f", str(settings), *options]
     with open(settings.with_suffix(".log"), "w") as log:
@@ -41,7 +41,7 @@ def haproxy(lab, text, shift=0, environment=None, options=()):
 
 def for_another_cluster(path):
     """Its nodes have other names, and its clients other ports."""
-    text = path.read_text().replace("server n", "server other")
+    text = open_to_the_network(path.read_text()).replace("server n", "server other")
     return re.sub(f"(?<=:)({WRITE_PORT}|{READ_PORT}|{STATS_PORT})\n",
                   lambda port: f"{int(port[1]) + SHIFT}\n", text)
 

@@ -364,7 +364,7 @@ def test_a_client_that_gives_up_leaves_nothing_behind(site):
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "::1", f"{IPV4}100"])
 def test_logins_wait_wherever_the_port_is_bound(site, address):
-    site.start(SHIPPED.read_text().replace(f"bind *:{WRITE_PORT}", f"bind {address}:6000"))
+    site.start(SHIPPED.read_text().replace(f"127.0.0.1:{WRITE_PORT}", f"{address}:6000"))
     site.lose_primary()
     login = site.log_in(6000, address)
     site.wait_until("waiting", "BACKEND", scur=1)
@@ -417,6 +417,7 @@ def test_it_starts_without_root_and_with_few_files_as_in_the_container(site):
     text = subprocess.check_output(
         ["sed", "-E", "-f", ROOT / "deploy/container/haproxy-names.sed", SHIPPED], text=True)
     assert text.count("server n2 n2:5432") == 6
+    assert re.findall(r"bind \*:(\d+)", text) == ["7000", "5000", "5001"]
     site.start(re.sub(r" n(\d):", r" 10.0.0.\1:", text),
                before=("prlimit", "--nofile=1024", "setpriv", "--reuid=haproxy", "--regid=haproxy",
                        "--clear-groups", "--no-new-privs"))

@@ -164,12 +164,13 @@ def test_logins_wait_before_daemons_that_do_not_announce_a_stop():
 
 @contextlib.contextmanager
 def pgbouncer_of_a_client(lab, server):
-    """With the file that `setup` has written. It yields the connection string."""
+    """With the file of `setup`, changed to transaction pooling. It yields the connection string."""
     folder = lab.dir / "pooler"
     folder.mkdir(exist_ok=True)
     text = (lab.nodes["n1"].settings_file.parent / "pgbouncer.ini").read_text()
     text = text.replace(f"* = host={shipped.VIP} port=5432", f"* = {server}")
     assert server in text
+    text = text.replace("pool_mode = session\ndefault_pool_size = 100", "pool_mode = transaction")
     text = re.sub("/etc/pgbouncer|/var/run/postgresql", str(folder), text)
     (folder / "pgbouncer.ini").write_text(text)
     (folder / "userlist.txt").write_text(f'"{USER}" "{PASSWORD}"\n')

@@ -226,9 +226,10 @@ def test_a_replica_that_sorts_differently_takes_reads_again_when_that_is_accepte
 
 
 def with_the_new_sections(old):
-    """The file of the release, with `backend leading` and `listen replicas` of the sample."""
+    """The file of the release, with `backend leading` and `listen replicas` of the sample,
+    and its own `bind` line."""
     section = r"^{}\n(?:[ \t].*\n)+"
-    sample = (ROOT / "conf/haproxy.cfg").read_text()
+    sample = (ROOT / "conf/haproxy.cfg").read_text().replace("127.0.0.1:5001", "*:5001")
     new = [re.search(section.format(name), sample, re.MULTILINE)[0]
            for name in ("backend leading", "listen replicas")]
     text, count = re.subn(section.format("listen replicas"), lambda _: "\n".join(new), old,
