@@ -66,7 +66,7 @@ API_PASSWORD = "lab-api"
 ASYNC = {"synchronous_mode": "off"}  # For `dcs`, if commits must not wait in any cluster.
 
 # A bare cluster declines what a new cluster stores. Its tests ask for these by `dcs`.
-BARE = ASYNC | {"strict_reads": False}
+BARE = ASYNC | {"strict_reads": False, "self_signed_tls": False}
 
 TTL = 2.0  # seconds, of the shipped settings
 
