@@ -120,6 +120,65 @@ static int add_certificate(gnutls_x509_crt_t certificate, struct text *out)
     return rc;
 }
 
+static int add_with_key(const struct pair *pair, struct text *out)
+{
+    gnutls_datum_t key = {.data = NULL};
+    int rc = add_certificate(pair->certificate, out);
+
+    rc = rc < 0 ? rc
+                : gnutls_x509_privkey_export2_pkcs8(
+                      pair->key, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN, &key);
+    if (rc >= 0) {
+        text_add_bytes(out, (const char *)key.data, key.size);
+        gnutls_free(key.data);
+    }
+    return rc;
+}
+
+/* Makes the key of a server, and its certificate without names or a signature. */
+static int describe_server(const struct pair *pair, const char *subject, time_t ends_s)
+{
+    gnutls_x509_crt_t made = pair->certificate;
+    int rc = gnutls_x509_privkey_generate(pair->key, GNUTLS_PK_ECDSA, KEY_OF_P256, 0);
+
+    rc = rc < 0 ? rc : describe(pair, subject, ends_s);
+    rc = rc < 0 ? rc : gnutls_x509_crt_set_basic_constraints(made, 0, -1);
+    rc = rc < 0 ? rc : gnutls_x509_crt_set_key_usage(made, GNUTLS_KEY_DIGITAL_SIGNATURE);
+    return rc < 0 ? rc : gnutls_x509_crt_set_key_purpose_oid(made, GNUTLS_KP_TLS_WWW_SERVER, 0);
+}
+
+static bool import_pair(const gnutls_datum_t *pem, const struct pair *pair)
+{
+    return pem->size > 0 &&
+           gnutls_x509_crt_import(pair->certificate, pem, GNUTLS_X509_FMT_PEM) == 0 &&
+           gnutls_x509_privkey_import(pair->key, pem, GNUTLS_X509_FMT_PEM) == 0 &&
+           is_for_key(pair->certificate, pair->key);
+}
+
+/* --- Without an authority --- */
+
+enum status authority_make_self_signed(struct text *out, struct err *err)
+{
+    const struct pair pair = pair_new();
+    int rc = describe_server(&pair, PRODUCT_NAME " self-signed", NEVER_S);
+
+    rc = rc < 0 ? rc : sign(pair.certificate, &pair);
+    rc = rc < 0 ? rc : add_with_key(&pair, out);
+    pair_free(&pair);
+    return result_of(rc, "make a self-signed certificate", err);
+}
+
+bool authority_is_pair(const char *pem)
+{
+    char copy[AUTHORITY_PEM_SIZE];
+    const gnutls_datum_t text = {.data = (unsigned char *)copy, .size = (unsigned)strlen(pem)};
+    const struct pair pair = pair_new();
+    const bool is_pair = text_copy(copy, sizeof copy, pem) && import_pair(&text, &pair);
+
+    pair_free(&pair);
+    return is_pair;
+}
+
 /* --- The authority --- */
 
 enum status authority_make_secret(char secret[AUTHORITY_SECRET_SIZE], struct err *err)
@@ -286,29 +345,17 @@ static int issue(
 {
     const struct pair node = pair_new();
     gnutls_x509_crt_t made = node.certificate;
-    gnutls_datum_t key = {.data = NULL};
     unsigned char id[ID_BYTES] = {0};
     char name[NAME_SIZE];
-    int rc = gnutls_x509_privkey_generate(node.key, GNUTLS_PK_ECDSA, KEY_OF_P256, 0);
+    int rc = describe_server(&node, wish->subject, (time_t)ends_s);
 
-    rc = rc < 0 ? rc : describe(&node, wish->subject, (time_t)ends_s);
-    rc = rc < 0 ? rc : gnutls_x509_crt_set_basic_constraints(made, 0, -1);
-    rc = rc < 0 ? rc : gnutls_x509_crt_set_key_usage(made, GNUTLS_KEY_DIGITAL_SIGNATURE);
-    rc = rc < 0 ? rc : gnutls_x509_crt_set_key_purpose_oid(made, GNUTLS_KP_TLS_WWW_SERVER, 0);
     rc = rc < 0 ? rc : find_id(authority->key, id);
     rc = rc < 0 ? rc : gnutls_x509_crt_set_authority_key_id(made, id, sizeof id);
     for (const char *names = wish->names; rc >= 0 && take_name(&names, name);) {
         rc = add_name(made, name);
     }
     rc = rc < 0 ? rc : sign(made, authority);
-    rc = rc < 0 ? rc : add_certificate(made, out);
-    rc = rc < 0 ? rc
-                : gnutls_x509_privkey_export2_pkcs8(
-                      node.key, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN, &key);
-    if (rc >= 0) {
-        text_add_bytes(out, (const char *)key.data, key.size);
-        gnutls_free(key.data);
-    }
+    rc = rc < 0 ? rc : add_with_key(&node, out);
     pair_free(&node);
     return rc;
 }
@@ -337,10 +384,7 @@ static const char *find_flaw(
     uint64_t now_s, uint64_t *ends_s)
 {
     const gnutls_datum_t pem = read_file(wish->node_file);
-    const bool is_whole =
-        pem.size > 0 && gnutls_x509_crt_import(node->certificate, &pem, GNUTLS_X509_FMT_PEM) == 0 &&
-        gnutls_x509_privkey_import(node->key, &pem, GNUTLS_X509_FMT_PEM) == 0 &&
-        is_for_key(node->certificate, node->key);
+    const bool is_whole = import_pair(&pem, node);
     const time_t found_s = is_whole ? gnutls_x509_crt_get_expiration_time(node->certificate) : 0;
     char name[NAME_SIZE];
 

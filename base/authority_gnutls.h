@@ -27,6 +27,13 @@ MUST_CHECK enum status authority_make_secret(char secret[AUTHORITY_SECRET_SIZE],
  * this file quotes a secret. */
 MUST_CHECK enum status authority_print(const char *secret, struct text *out, struct err *err);
 
+/* Adds a new self-signed certificate that never expires, and its key, in PEM. Both fit into
+ * AUTHORITY_PEM_SIZE. */
+MUST_CHECK enum status authority_make_self_signed(struct text *out, struct err *err);
+
+/* True if the text has a certificate and the key that belongs to it. */
+bool authority_is_pair(const char *pem);
+
 /* The files that a node should have. */
 struct authority_wish {
     char secret[AUTHORITY_SECRET_SIZE];       /* This authority signs. */

@@ -6,9 +6,11 @@ static const struct stored_value {
     const char *path;
     const char *value;
     const char *parameter; /* A user who sets this one of PostgreSQL has chosen too; NULL: none. */
+    bool yields_to_authority;
 } stored_values[] = {
-    {"synchronous_mode", "quorum", "synchronous_standby_names"},
-    {"strict_reads",     "true",   NULL                       },
+    {"synchronous_mode", "quorum", "synchronous_standby_names", false},
+    {"strict_reads",     "true",   NULL,                        false},
+    {"self_signed_tls",  "true",   "ssl",                       true },
 };
 
 static bool sets_parameter(const struct node *postgresql, const char *name)
@@ -34,14 +36,15 @@ static bool is_chosen(
              sets_parameter(tree_child(dcs, "postgresql"), row->parameter)));
 }
 
-bool new_cluster_complete(struct tree *tree, struct node *dcs, const struct node *own)
+bool new_cluster_complete(
+    struct tree *tree, struct node *dcs, const struct node *own, bool has_authority)
 {
     bool has_added = false;
 
     for (size_t i = 0; i < ARRAY_SIZE(stored_values); i++) {
         const struct stored_value *row = &stored_values[i];
 
-        if (!is_chosen(row, dcs, own)) {
+        if (!is_chosen(row, dcs, own) && !(has_authority && row->yields_to_authority)) {
             tree_put_path(
                 tree, dcs, row->path, tree_scalar(tree, tree_plain_kind(row->value), row->value));
             has_added = true;

@@ -13,10 +13,11 @@
 
 /*
  * Adds to the map `dcs` each value of a new cluster that the user has not chosen. `own` is the
- * section `postgresql` of the node's settings, or NULL. Returns true if it has added any. The
- * caller checks tree_full().
+ * section `postgresql` of the node's settings, or NULL. `has_authority` says that they have
+ * tls.authority_secret. Returns true if it has added any. The caller checks tree_full().
  */
-bool new_cluster_complete(struct tree *tree, struct node *dcs, const struct node *own);
+bool new_cluster_complete(
+    struct tree *tree, struct node *dcs, const struct node *own, bool has_authority);
 
 /*
  * The same for a cluster that forms again over its data. It adds only the values that `stored`, its

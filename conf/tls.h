@@ -13,6 +13,12 @@
 #define CONF_TLS_AUTHORITY_FILE "tls-ca.crt"
 #define CONF_TLS_NODE_FILE      "tls-node.pem"
 
+/* The end of the path of the certificate that `self_signed_tls` gives to PostgreSQL. */
+#define CONF_TLS_SELF_SIGNED_FILE "self-signed.pem"
+
+/* What a PostgreSQL that was built without SSL says to `ssl = on`. */
+#define CONF_TLS_NOT_BUILT "SSL is not supported by this build"
+
 #define CONF_TLS_PATH_SIZE 256
 #define CONF_TLS_NAMES_MAX 32
 

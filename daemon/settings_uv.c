@@ -291,6 +291,7 @@ static enum status complete_first_config(
     struct err *err)
 {
     const struct node *own = tree_get(daemon->conf.root, "postgresql");
+    const bool has_authority = daemon->conf.conf.tls.authority_secret != NULL;
     const size_t size = daemon->conf.tree.used + NEW_VALUES_BYTES;
     void *memory = malloc(size);
     enum status status = STATUS_OK;
@@ -301,8 +302,9 @@ static enum status complete_first_config(
     ASSERT(memory != NULL);
     tree_init(&tree, memory, size);
     copy = dcs == NULL ? tree_map(&tree) : tree_copy(&tree, dcs);
-    differs = copy != NULL && (stored == NULL ? new_cluster_complete(&tree, copy, own)
-                                              : new_cluster_keep(&tree, copy, own, stored));
+    differs =
+        copy != NULL && (stored == NULL ? new_cluster_complete(&tree, copy, own, has_authority)
+                                        : new_cluster_keep(&tree, copy, own, stored));
     if (tree_full(&tree)) {
         status = ERR(err, FULL, "bootstrap.dcs: too large; shorten its longest lists");
     } else if (differs) {

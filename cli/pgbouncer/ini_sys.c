@@ -29,7 +29,9 @@ static void add_tls(const struct pooling *job, struct text *ini)
         add_setting(ini, "client_tls_cert_file", job->certificate);
         add_setting(ini, "client_tls_key_file", job->key);
         /* Without one it loads the system's authorities, and does not start if there are none. */
-        add_setting(ini, "client_tls_ca_file", replica->sslrootcert);
+        add_setting(
+            ini, "client_tls_ca_file",
+            replica->sslrootcert != NULL ? replica->sslrootcert : job->certificate);
     }
     if (mode != NULL && text_equal(mode, "verify-full") && authority != NULL &&
         replica->sslrootcert != NULL && text_equal(replica->sslrootcert, authority)) {

@@ -169,7 +169,7 @@ static void add_host_line(
     char bytes[256];
 
     text_print(
-        bytes, sizeof bytes, "%s %s %s scram-sha-256", plan->tls != NULL ? "hostssl" : "host", who,
+        bytes, sizeof bytes, "%s %s %s scram-sha-256", plan->demands_tls ? "hostssl" : "host", who,
         from);
     tree_append(list, tree_string(tree, bytes));
 }
@@ -239,7 +239,7 @@ static void put_bootstrap(struct tree *tree, struct node *root, const struct pla
         put_truth(tree, dcs, "synchronous_mode", "off");
     }
     /* The daemon would add these only over empty data directories. */
-    (void)new_cluster_complete(tree, dcs, NULL);
+    (void)new_cluster_complete(tree, dcs, NULL, plan->tls != NULL);
     if (!plan->is_synchronous || plan->node_count < PLAN_NODES_FOR_FAILOVER) {
         tree_put(tree, dcs, "ttl", tree_scalar(tree, NODE_INT, PLAN_LONG_TTL));
     }

@@ -45,6 +45,7 @@ struct plan {
     const char *vip;            /* NULL: none. */
     bool has_proxy_machines;    /* Its HAProxy serves the clients of other machines. */
     const struct node *tls;     /* That section of the settings; NULL: none. */
+    bool demands_tls;           /* Clients must use it. */
     bool has_pgbouncers;        /* One on each node with a PostgreSQL. */
     const char *databases_file; /* There the daemon tells PgBouncer the address of the primary. */
     const char *data_dir;

@@ -4,12 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/kit/run_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/provision/invite.h"
 #include "cli/provision/settle_node.h"
 #include "cli/provision/tls.h"
 #include "cli/setup/from_server.h"
 #include "cli/setup/version_sys.h"
+#include "conf/tls.h"
 #include "conf/value.h"
 #include "pgctl/version.h"
 
@@ -248,6 +250,44 @@ static enum status choose_port(const char *typed, struct plan *plan, struct err 
     return STATUS_OK;
 }
 
+/* With -C first, the program only prints a value, even for root. */
+static bool lacks_ssl(struct ctl *ctl, const char *bin_dir)
+{
+    const char *const arguments[] = {
+        "env",         "LC_ALL=C", server_print(ctl, "%s/postgres", bin_dir),
+        "-C",          "ssl",      "--ssl=on",
+        "-D/dev/null", NULL};
+    char said[ANSWER_SIZE] = "";
+
+    return run_program(arguments, said, sizeof said) != 0 &&
+           strstr(said, CONF_TLS_NOT_BUILT) != NULL;
+}
+
+static enum status keep_tls(
+    struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
+{
+    plan->tls = tree_get(choice->earlier, "tls");
+    if (plan->demands_tls && plan->tls == NULL) {
+        return ERR(
+            err, REFUSED,
+            "\"%s\" exists already and has no section tls. To turn on TLS while the cluster "
+            "serves, run: sudo " CTL_NAME " tls enable",
+            settle_path(ctl));
+    }
+    if (plan->demands_tls && tree_child(plan->tls, "plain_http") == NULL) {
+        return ERR(
+            err, REFUSED,
+            "\"%s\" exists already, and its cluster also accepts clients without TLS. Leave out "
+            "--tls, and see \"Require TLS\" in docs/tls.md",
+            settle_path(ctl));
+    }
+    return STATUS_OK;
+}
+
+/*
+ * Each new cluster gets an authority. Only with --tls do clients have to use TLS, and do the nodes
+ * verify each other. Otherwise a certificate of the user's on one node would stop replication.
+ */
 static enum status choose_tls(
     struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
 {
@@ -255,14 +295,24 @@ static enum status choose_tls(
     struct options_list names = choice->tls_names;
     struct node *made = NULL;
 
+    plan->demands_tls = choice->has_tls;
     if (choice->earlier != NULL) {
-        plan->tls = tree_get(choice->earlier, "tls");
-        return plan->tls != NULL
-                   ? STATUS_OK
-                   : ERR(err, REFUSED,
-                         "\"%s\" exists already and has no section tls. To turn on TLS while the "
-                         "cluster serves, run: sudo " CTL_NAME " tls enable",
-                         settle_path(ctl));
+        return keep_tls(ctl, choice, plan, err);
+    }
+    if (lacks_ssl(ctl, plan->bin_dir)) {
+        if (plan->demands_tls) {
+            return ERR(
+                err, REFUSED,
+                "the PostgreSQL in %s was built without SSL; install one with SSL, or leave out "
+                "--tls",
+                plan->bin_dir);
+        }
+        (void)fprintf(
+            stderr,
+            "Warning: the PostgreSQL in %s was built without SSL, so replication and "
+            "clients are not encrypted.\n",
+            plan->bin_dir);
+        return STATUS_OK;
     }
     if (proxy_vip != NULL && names.count < ARRAY_SIZE(names.values)) {
         names.values[names.count++] = tree_text_n(&ctl->tree, proxy_vip, strcspn(proxy_vip, "/"));
@@ -270,7 +320,11 @@ static enum status choose_tls(
     if (tls_make_section(&ctl->tree, &names, "--tls-name", &made, err) != STATUS_OK) {
         return err->status;
     }
-    ctl_put_text(ctl, made, "plain_http", "health");
+    if (plan->demands_tls) {
+        ctl_put_text(ctl, made, "plain_http", "health");
+    } else {
+        tree_put(&ctl->tree, made, "verify", tree_scalar(&ctl->tree, NODE_BOOL, "false"));
+    }
     plan->tls = made;
     return STATUS_OK;
 }
@@ -360,9 +414,8 @@ enum status choice_plan(
         choose_port(choice->port, plan, err) != STATUS_OK ||
         check_vip(choice, plan, "--vip", choice->vip, err) != STATUS_OK ||
         check_vip(choice, plan, "--proxy-vip", choice->proxy_vip, err) != STATUS_OK ||
-        ((choice->has_tls || choice->tls_names.count > 0) &&
-         choose_tls(ctl, choice, plan, err) != STATUS_OK)) {
+        choose_places(ctl, choice, plan, err) != STATUS_OK) {
         return err->status;
     }
-    return choose_places(ctl, choice, plan, err);
+    return choose_tls(ctl, choice, plan, err);
 }

@@ -40,7 +40,8 @@ static struct node *make_lines(
 {
     const struct conf_postgresql *own = &job->node.postgresql;
     const struct conf_user *users[] = {&own->replication, &own->superuser, &own->rewind_user};
-    const char *type = job->node.file.conf.tls.node_file != NULL ? "hostssl" : "host";
+    const struct conf_tls *tls = &job->node.file.conf.tls;
+    const char *type = tls->node_file != NULL && tls->verify ? "hostssl" : "host";
     struct node *lines = tree_list(&ctl->tree);
     struct node *known = tree_map(&ctl->tree);
     char from[HBA_ADDRESS_SIZE];

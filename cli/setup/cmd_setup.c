@@ -68,6 +68,7 @@ static int choose_source(void *argument)
          settle_read_own(job->ctl, &choice->earlier, &err) != STATUS_OK)) {
         return ctl_fail(&err);
     }
+    choice->has_tls |= choice->tls_names.count > 0;
     if (server_choose(job) != CTL_OK ||
         (choice->standby_of != NULL && choice->earlier == NULL && standby_choose(job) != CTL_OK)) {
         return CTL_FAILED;
@@ -500,7 +501,7 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "a virtual IP (VIP) that the primary always has"),
         OPTION_FLAG(
             "tls", 0, &choice->has_tls,
-            "the cluster gets its own certificate authority, and clients must use TLS"),
+            "clients must use TLS, and the nodes verify each other's certificates"),
         OPTION_VALUE(
             "backup", 0, &choice->backup, "DIR",
             "pgBackRest makes backups into this directory, which all nodes share"),

@@ -8,20 +8,31 @@
 #include "cli/setup/import_parameters.h"
 #include "cli/setup/setup.h"
 #include "conf/hba.h"
+#include "conf/tls.h"
 
 /* Clients may verify a certificate that somebody has chosen, but hardly Debian's own. */
 bool server_keeps_certificate(const struct server *server, const struct plan *plan)
 {
     const char *file = member_field(server->facts, "certificate");
 
-    return file[0] != '\0' && (plan->tls == NULL || strstr(file, "-snakeoil") == NULL);
+    return file[0] != '\0' && !text_ends_with(file, CONF_TLS_SELF_SIGNED_FILE) &&
+           (!plan->demands_tls || strstr(file, "-snakeoil") == NULL);
+}
+
+/* The parameters have only what somebody has written. */
+static bool keeps_ssl_off(const struct server *server, const struct plan *plan)
+{
+    bool is_on = true;
+
+    return !plan->demands_tls && node_bool(tree_get(server->facts, "parameters.ssl"), &is_on) &&
+           !is_on;
 }
 
 static unsigned describe_way_in(const struct server *server, const struct setup *job)
 {
     unsigned facts = IMPORT_OF_SERVER;
 
-    if (!server_keeps_certificate(server, &job->plan)) {
+    if (!server_keeps_certificate(server, &job->plan) && !keeps_ssl_off(server, &job->plan)) {
         facts |= IMPORT_GETS_CERTIFICATE;
     }
     if (!member_flag(server->facts, "archives")) {
@@ -66,7 +77,7 @@ static void add_rule(struct ctl *ctl, struct node *rules, const char *rule)
 static void admit_our_roles(
     struct ctl *ctl, struct node *rules, const struct plan *plan, const char *from)
 {
-    const char *type = plan->tls == NULL ? "host" : "hostssl";
+    const char *type = plan->demands_tls ? "hostssl" : "host";
 
     add_rule(
         ctl, rules, server_print(ctl, "%s all " SERVER_SUPERUSER " %s scram-sha-256", type, from));
@@ -119,6 +130,10 @@ void server_shape(const struct server *server, struct setup *job)
     struct ctl *ctl = server->ctl;
     struct node *root = job->root;
 
+    if (keeps_ssl_off(server, &job->plan)) {
+        job->plan.tls = NULL;
+        (void)tree_remove(root, "tls");
+    }
     put_parameters(server, job);
     server_put(ctl, root, "bootstrap.dcs.postgresql.pg_hba", make_hba(server, &job->plan));
     server_put(ctl, root, "bootstrap.dcs.postgresql.pg_ident", tree_get(server->facts, "pg_ident"));

@@ -129,8 +129,8 @@ static enum status let_nodes_in(
     struct hba_list list = hba_list_begin(old);
     struct hba_rule rule;
 
-    while (plan->tls == NULL && hba_list_next(&list, &rule)) {
-        if (rule.type == HBA_TYPE_HOSTSSL) {
+    while (!plan->demands_tls && hba_list_next(&list, &rule)) {
+        if (rule.type == HBA_TYPE_HOSTSSL || rule.type == HBA_TYPE_HOSTNOSSL) {
             return ERR(err, REFUSED, "the old pg_hba has lines for TLS, so add --tls");
         }
     }

@@ -35,7 +35,7 @@ int standby_choose(struct setup *job)
     if (!text_equal(job->choice.scope, member_field(offer, "cluster"))) {
         return ctl_error("`invite-cluster` has named --cluster %s", member_field(offer, "cluster"));
     }
-    job->choice.has_tls |= tree_get(offer, "settings.tls") != NULL;
+    job->choice.has_tls |= tree_get(offer, "settings.tls.plain_http") != NULL;
     SERVER_EACH (offer, "settings.tls.names") {
         if (names->count < OPTIONS_LIST_MAX) {
             names->values[names->count++] = at->text;
@@ -71,6 +71,9 @@ int standby_check(struct setup *job)
     }
     tree_put_path(tree, offer, SERVER_OFFERED "postgresql.recovery_conf", NULL);
     tree_put_path(tree, offer, SERVER_OFFERED "postgresql.create_replica_methods", NULL);
+    if (tree_get(offer, "settings.tls") != NULL) { /* It also says whether the nodes verify. */
+        tree_put_path(tree, job->root, "tls.verify", NULL);
+    }
     server_put(job->ctl, offer, "settings.tls.names", tree_get(job->root, "tls.names"));
     (void)tree_merge(tree, job->root, tree_get(offer, "settings"));
     return server_take_needs(job, tree_get(offer, "needs"));

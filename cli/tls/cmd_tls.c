@@ -3,13 +3,13 @@
  *
  * A node may verify the others only when all of them have their certificates. So `tls enable` takes
  * two steps on each node: it adds the section with `verify: false`, and it removes that line when
- * it has seen the certificates of all members. Its journal says that the line is not the user's.
+ * it has seen the certificates of all members. After `setup` without --tls only the second step is
+ * left.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/authority_gnutls.h"
-#include "base/file_sys.h"
 #include "cli/cmd.h"
 #include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
@@ -165,6 +165,24 @@ static enum status check_settings(struct enabling *enabling, struct err *err)
     return status == STATUS_OK ? cluster_check_free(config, NULL, err) : status;
 }
 
+/* No client can have verified such a certificate, because each node makes its own. */
+static bool is_self_signed(const struct conf *conf, const struct node *member)
+{
+    const struct server_login login = {
+        .host = member_field(member, "host"),
+        .port = member_field(member, "port"),
+        .user = &conf->postgresql.superuser,
+    };
+    struct query *query = NULL;
+    struct err unknown; /* Then the user decides, with --force. */
+    const bool is_ours =
+        server_query(&login, "SHOW ssl_cert_file", &query, &unknown) == STATUS_OK &&
+        text_ends_with(query_value(query, 0, 0), CONF_TLS_SELF_SIGNED_FILE);
+
+    query_close(query);
+    return is_ours;
+}
+
 /* Before there is a new authority. A daemon that ignores the section would be a primary that nobody
  * can follow. */
 static enum status check_members(const struct enabling *enabling, struct err *err)
@@ -182,7 +200,8 @@ static enum status check_members(const struct enabling *enabling, struct err *er
                 " tls enable` there, and here: sudo " CTL_NAME " tls enable --from %s",
                 name, host);
         }
-        if (!enabling->force && can_log_in(&enabling->file.conf, at, "require", err)) {
+        if (!enabling->force && can_log_in(&enabling->file.conf, at, "require", err) &&
+            !is_self_signed(&enabling->file.conf, at)) {
             return ERR(
                 err, REFUSED,
                 "the PostgreSQL of %s has a certificate already, and clients that verify it would "
@@ -269,6 +288,27 @@ static int look_around(void *argument)
     return CTL_OK;
 }
 
+/* The other nodes have the authority too, and would not come for the names. */
+static int check_names(const struct enabling *enabling)
+{
+    const struct node *names = enabling->file.conf.tls.names;
+
+    for (size_t i = 0; i < enabling->names.count; i++) {
+        const struct node *at = names == NULL ? NULL : names->first;
+
+        while (at != NULL && !text_equal(at->text, enabling->names.values[i])) {
+            at = at->next;
+        }
+        if (at == NULL) {
+            return ctl_error(
+                "this node has the authority already, so --name cannot add %s. On each node, run "
+                "`" CTL_NAME " settings set tls.names=NAME,NAME` with all names. " AGAIN,
+                enabling->names.values[i]);
+        }
+    }
+    return CTL_OK;
+}
+
 static int get_authority(void *argument)
 {
     struct enabling *enabling = argument;
@@ -276,11 +316,7 @@ static int get_authority(void *argument)
     struct err err;
 
     if (enabling->file.conf.tls.authority_secret != NULL) {
-        if (enabling->names.count > 0) {
-            (void)printf("This node has the authority already, so --name has no effect. To change "
-                         "the names, edit tls.names on each node, and reload.\n");
-        }
-        return CTL_OK;
+        return check_names(enabling);
     }
     if (enabling->meeting.from != NULL) {
         return meeting_come(&enabling->meeting, keep, enabling, &err) == STATUS_OK ? CTL_OK
@@ -402,8 +438,7 @@ static int verify(void *argument)
         STATUS_OK) {
         return ctl_fail(&err);
     }
-    if (tree_get(file.root, "tls.verify") == NULL ||
-        (!file_exists(enabling->operation.journal) && strstr(file.text, OLD_LINE) == NULL)) {
+    if (tree_get(file.root, "tls.verify") == NULL) { /* It comes from the environment. */
         return ctl_error("all members have their certificates. Remove tls.verify from the settings "
                          "of this node, and reload");
     }

@@ -157,9 +157,14 @@ static enum status put_conf(
         status = file_read_alloc(path, CONF_LIMIT_BYTES, live, NULL, err);
     }
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        const struct conf_line first = conf_line_first(conf);
+        /* The file of self_signed_tls comes before those of the user, which override it. */
+        const size_t ours = first.include == CONF_INCLUDE_IF_EXISTS ? first.span.length : 0;
+
         text_init(&text, data, size);
-        add_include(files, conf, *live, &text);
-        text_add(&text, conf);
+        text_add_bytes(&text, conf, ours);
+        add_include(files, &conf[ours], *live, &text);
+        text_add(&text, &conf[ours]);
         status = put_file(trial, "postgresql.conf", data, text.length, err);
     }
     free(data);

@@ -27,14 +27,44 @@ static void test_a_new_cluster_gets_each_value_that_the_user_has_not_chosen(void
         struct node *dcs = settings_parse(settings, cases[i].dcs);
         const struct node *own = settings_parse(settings, cases[i].own);
 
-        assert_true(new_cluster_complete(&settings->tree, dcs, own));
+        assert_true(new_cluster_complete(&settings->tree, dcs, own, false));
         if (cases[i].mode == NULL) {
             assert_null(tree_get(dcs, "synchronous_mode"));
         } else {
             assert_string_equal(node_text(tree_get(dcs, "synchronous_mode")), cases[i].mode);
         }
         assert_string_equal(node_text(tree_get(dcs, "strict_reads")), cases[i].strict_reads);
-        assert_false(new_cluster_complete(&settings->tree, dcs, own));
+        assert_false(new_cluster_complete(&settings->tree, dcs, own, false));
+    }
+}
+
+static void test_it_signs_its_own_certificates_unless_tls_is_chosen_otherwise(void **state)
+{
+    static const struct {
+        const char *dcs;
+        const char *own;
+        bool has_authority;
+        const char *stored; /* "": the key is absent. */
+    } cases[] = {
+  /* clang-format off */
+        {"{}", "{}", false, "true"},
+        {"{}", "{}", true, ""},
+        {"{self_signed_tls: false}", "{}", false, "false"},
+        {"{postgresql: {parameters: {ssl: off}}}", "{}", false, ""},
+        {"{}", "{parameters: {SSL: on}}", false, ""},
+  /* clang-format on */
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct settings *settings = settings_new();
+        struct node *dcs = settings_parse(settings, cases[i].dcs);
+        const struct node *own = settings_parse(settings, cases[i].own);
+        const char *stored;
+
+        assert_true(new_cluster_complete(&settings->tree, dcs, own, cases[i].has_authority));
+        stored = node_text(tree_get(dcs, "self_signed_tls"));
+        assert_string_equal(stored == NULL ? "" : stored, cases[i].stored);
     }
 }
 
@@ -42,6 +72,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_new_cluster_gets_each_value_that_the_user_has_not_chosen),
+        cmocka_unit_test(test_it_signs_its_own_certificates_unless_tls_is_chosen_otherwise),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

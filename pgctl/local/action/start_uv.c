@@ -23,6 +23,7 @@
 #include "pgctl/datadir/files_copy_log_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_left_sys.h"
+#include "pgctl/datadir/files_self_signed_sys.h"
 #include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
@@ -426,6 +427,9 @@ static enum status work_prepare(struct job *job, struct err *err)
     if (status == STATUS_OK) {
         look_up_listen(job->settings.conf);
         status = files_shut_dir(&job->files, err);
+    }
+    if (status == STATUS_OK) {
+        status = files_keep_self_signed(&job->files, job->settings.conf, err);
     }
     if (status == STATUS_OK) {
         status = files_write_settings(&job->files, &job->settings, err);

@@ -21,10 +21,14 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/log.h"
+#include "base/name.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "conf/at_start.h"
+#include "conf/tls.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_left_sys.h"
+#include "pgctl/datadir/files_self_signed_sys.h"
 #include "pgctl/datadir/files_trial_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/format/trial.h"
@@ -360,6 +364,19 @@ static bool may_get_memory(const struct check *check, const char *output)
     return missing != 0 && missing <= proc_memory_bytes(text_equal_nocase(huge, "on"));
 }
 
+/* Nobody has asked for self_signed_tls, so it must not keep such a server from starting. */
+static bool notes_lack_of_ssl(struct local *local, const char *output)
+{
+    if (local->conf_files->lacks_ssl || strstr(output, CONF_TLS_NOT_BUILT) == NULL) {
+        return false;
+    }
+    local->conf_files->lacks_ssl = true;
+    log_warning(
+        "this PostgreSQL was built without SSL, so its connections are not encrypted; install "
+        "one with SSL, and run `" CTL_NAME " restart-daemon`");
+    return true;
+}
+
 /* Whether the fault is the trial's, and the next one will not have it. */
 static bool is_excused(struct check *check, const char *output)
 {
@@ -372,7 +389,7 @@ static bool is_excused(struct check *check, const char *output)
         check->has_socket = true;
         return true;
     }
-    return false;
+    return notes_lack_of_ssl(check->local, output);
 }
 
 static void judge_restart(struct check *check, const char *output)
@@ -629,9 +646,13 @@ static void try_log_dir(struct job *job)
 
 static enum status work_make(struct job *job, struct err *err)
 {
+    enum status status;
+
     files_make_socket_dirs(&job->files, job->settings.conf);
     try_log_dir(job);
-    return files_make_trial(&job->files, &job->settings, &job->text, err);
+    status = files_make_trial(&job->files, &job->settings, &job->text, err);
+    return status == STATUS_OK ? files_keep_self_signed(&job->files, job->settings.conf, err)
+                               : status;
 }
 
 static char *print_params(const struct check *check, const struct pgparams *pgparams)

@@ -23,6 +23,7 @@
 #include "conf/hba_file.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
+#include "pgctl/datadir/files_self_signed_sys.h"
 #include "pgctl/datadir/hba_edits_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/quote.h"
@@ -877,6 +878,14 @@ static void add_archive(const struct local *local, struct text *out)
     settings_add(out, "archive_timeout", "5min");
 }
 
+static void add_self_signed(
+    const struct local *local, const struct conf_dynamic *dynamic, struct text *out)
+{
+    if (dynamic->self_signed_tls && !local->conf_files->lacks_ssl) {
+        files_include_self_signed(&local->files, out);
+    }
+}
+
 /* Where ours are better than PostgreSQL's. What stands behind them, whoever wrote it, wins. */
 static void add_defaults(const struct local *local, struct text *out)
 {
@@ -889,6 +898,7 @@ static void add_defaults(const struct local *local, struct text *out)
     if (local->dynamic.backup.stanza != NULL) {
         add_archive(local, out); /* See CONF_FIRST_USER_LINE. */
     }
+    add_self_signed(local, &local->dynamic, out);
 }
 
 static void add_raised_wal_keep(const struct conf_files *files, struct text *out)
@@ -941,6 +951,7 @@ void local_conf_include(
         candidate != NULL ? candidate->postgresql.custom_conf : local->pg.custom_conf;
     char path[FILES_PATH_SIZE * 2];
 
+    add_self_signed(local, candidate != NULL ? &candidate->dynamic : &local->dynamic, out);
     if (custom != NULL) {
         (void)snprintf(
             path, sizeof path, "%s%s%s", custom[0] == '/' ? "" : local->files.config_dir,
@@ -1091,8 +1102,14 @@ void local_keep_passfile(struct local *local)
     job_submit(job);
 }
 
+/* A server that runs has its certificate already, and must get its other settings. */
 static enum status work_write_settings(struct job *job, struct err *err)
 {
+    struct err why;
+
+    if (files_keep_self_signed(&job->files, job->settings.conf, &why) != STATUS_OK) {
+        log_error("%s", why.text);
+    }
     return files_write_settings(&job->files, &job->settings, err);
 }
 

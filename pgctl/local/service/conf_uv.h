@@ -25,6 +25,7 @@ struct conf_files {
     uint64_t passfile_ms; /* When the last one ended. */
     char bin_dir[FILES_PATH_SIZE]; /* Of its programs; "" if they are not found. */
     bool keeps_bin_dir;            /* That of newer settings has no programs. */
+    bool lacks_ssl;                /* They were built without SSL. */
     struct pg_forks forks;         /* The forks that this standby has still to pass. */
     bool has_written;              /* This daemon has written the files, ... */
     uint64_t written_ms;
@@ -97,7 +98,8 @@ const char *check_value_before(const void *refused, const char *name, struct tre
 /* Adds the lines of pg_hba or pg_ident. */
 void local_conf_lines(const struct node *list, struct text *out);
 
-/* Adds the line that includes postgresql.custom_conf, with its absolute path, if there is one. */
+/* Adds the lines that include the file of self_signed_tls and postgresql.custom_conf, with their
+ * absolute paths, if there are such files. */
 void local_conf_include(
     const struct local *local, const struct conf_effective *candidate, struct text *out);
 

@@ -91,6 +91,7 @@ class Tls(Together):
         super().__init__()
         self.machines = self.enter_context(empty_machines(NAMES))
         self.cluster = tls_helpers.Cluster(self.machines)
+        self.cluster.turn_tls_off()
 
     def break_off(self, step: str, variables: dict[str, str]) -> None:
         self.begin(variables)
@@ -119,15 +120,13 @@ class Tls(Together):
 
 
 class TlsOfRelease(Tls):
-    """Release 0.4.0 leaves a comment and no journal. Without either, the line is the user's."""
+    """Release 0.4.0 leaves a comment and no journal."""
 
     steps, ways = ("await",), ("on",)
 
     def go_on(self, step: str) -> None:
         first = self.cluster.first
         (first.root / "var/lib/pgbaton/tls.json").unlink()
-        status, said = first.run("pgbatonctl", "tls", "enable")
-        assert status == 1 and "Remove tls.verify" in said, said
         file = first.root / SETTINGS
         file.write_text(file.read_text().replace(
             "verify: false", "verify: false # pgbatonctl tls enable removes this line."))

@@ -200,10 +200,16 @@ def enable_everywhere(cluster, first):
 
 
 class TestAClusterThatServes:
-    @pytest.fixture(name="cluster", scope="class")
-    def cluster_without_tls(self):
+    @pytest.fixture(name="plain", scope="class")
+    def cluster_of_a_plain_setup(self):
         with empty_machines(NAMES) as machines:
             yield Cluster(machines)
+
+    @pytest.fixture(name="cluster", scope="class")
+    def cluster_without_tls(self, plain):
+        plain.change({"tls": {"verify": False}})
+        plain.turn_tls_off()
+        return plain
 
     def refuse(self, cluster, line, reason, machine=None):
         machine = machine or cluster.first
@@ -212,9 +218,22 @@ class TestAClusterThatServes:
         assert status == 1 and reason in said, said
         assert (machine.root / SETTINGS).read_text() == before
 
-    def test_without_the_option_there_is_no_tls(self, cluster):
-        assert "tls" not in cluster.first.settings()
-        assert not list((cluster.first.root / "var/lib/pgbaton").glob("tls*"))
+    def test_without_the_option_it_encrypts_and_demands_nothing(self, plain):
+        streams = "SELECT ssl FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)"
+        plain.wait_for_rows(VIP, streams, [(True,), (True,)], sslmode="disable")
+        own = "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()"
+        assert plain.ask(VIP, own, sslmode="prefer") == [(True,)]
+        plain.fetch_authority()
+        plain.wait_for_write()
+        assert plain.plain_http(plain.first, "/cluster")[0] == 200
+        self.refuse(plain, f"{SETUP} --tls", "Require TLS")
+        self.refuse(plain, f"{ENABLE} --name db.example.com", "settings set tls.names")
+        for node in plain.nodes:
+            assert "verifies those of all members" in succeed(node, ENABLE)
+        plain.wait_until_replicas_verify()
+        plain.ca_file.unlink()  # A later test makes an authority of the user's there.
+
+    def test_without_the_section_there_is_no_tls(self, cluster):
         assert "does not support SSL" in cluster.ask(address(cluster.first), "", sslmode="require")
         self.refuse(cluster, "pgbatonctl tls authority", "tls enable")
         self.refuse(cluster, f"{SETUP} --tls", "tls enable")

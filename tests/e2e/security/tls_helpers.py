@@ -70,6 +70,12 @@ class Cluster:
             (node.root / SETTINGS).write_text(yaml.safe_dump(merge(node.settings(), change)))
         succeed(self.first, "pgbatonctl reload ha --force")
 
+    def turn_tls_off(self):
+        """Of a cluster whose nodes do not verify. It is then like one of release 0.7.0."""
+        self.change({"tls": None})
+        for node in self.nodes:
+            self.wait_for_rows(address(node), "SHOW ssl", [("off",)], sslmode="disable")
+
     def fetch_authority(self):
         self.ca_file.write_text(succeed(self.first, AUTHORITY.split(">")[0]))
 

@@ -157,6 +157,8 @@ def test_the_printed_commands_make_a_cluster_and_admit_only_its_nodes(machines):
     assert not notes(n1) and not (n1.root / "etc/asked").read_text()
 
     # A sibling needs only the port of the meeting.
+    for machine in n1, n2, w3:
+        shell(machine, "pgbatonctl settings unset tls --force")
     enabling, said = begin(n1, "tls enable")
     enabling.kill()
     paste(n1, said)

@@ -11,7 +11,8 @@ from empty_machine import empty_machines
 from host import POSTGRES_PROGRAMS
 from lab import AlwaysBareLab
 
-STORED = {"synchronous_mode": "quorum", "strict_reads": True}
+OF_SETUP = {"synchronous_mode": "quorum", "strict_reads": True}
+STORED = OF_SETUP | {"self_signed_tls": True}
 
 
 def make_minimal(lab, **bootstrap):
@@ -116,4 +117,4 @@ def test_setup_of_one_node_is_synchronous_and_keeps_the_long_ttl():
         status, said = machines["n1"].run("pgbatonctl", "setup", "n1=10.77.0.1")
         assert status == 0, said
         dcs = machines["n1"].settings()["bootstrap"]["dcs"]
-        assert dcs.items() >= (STORED | {"ttl": 10}).items()
+        assert dcs.items() >= (OF_SETUP | {"ttl": 10}).items() and "self_signed_tls" not in dcs

@@ -42,7 +42,11 @@ pgbaton_authority: >-
       pgbaton_up | map('extract', hostvars) | selectattr('pgbaton_new_authority', 'defined') | map(attribute='pgbaton_new_authority') | list)
      | first | default('') }}
 pgbaton_has_own_authority: "{{ 'authority_secret' in pgbaton_settings.tls | default({}) or 'authority_secret_file' in pgbaton_settings.tls | default({}) }}"
-pgbaton_wants_tls: "{{ pgbaton_tls | bool or pgbaton_tls_only | bool or pgbaton_authority | length > 0 }}"
+pgbaton_wants_tls: "{{ pgbaton_tls | bool or pgbaton_tls_only | bool or pgbaton_authority | length > 0 or pgbaton_is_new | default(false) }}"
+# As after `setup` without --tls, a new cluster encrypts. Its nodes verify each other when the inventory asks for that.
+pgbaton_only_encrypts: >-
+  {{ pgbaton_authority | length > 0 and not (pgbaton_tls | bool or pgbaton_tls_only | bool or pgbaton_has_own_authority) and
+     (pgbaton_is_new | default(false) or pgbaton_all_had | selectattr('tls.verify', 'defined') | rejectattr('tls.verify') | list | length > 0) }}
 # While a node runs without a certificate, the others must not ask for one. main.yml takes a second round then.
 pgbaton_lacks_certificates: >-
   {{ pgbaton_wants_tls and (
@@ -52,7 +56,7 @@ pgbaton_verifies: "{{ not pgbaton_lacks_certificates }}"
 pgbaton_tls_settings: >-
   {{ {} | combine(
        {'tls': {'authority_secret': pgbaton_authority}} if pgbaton_authority and not pgbaton_has_own_authority else {},
-       {'tls': {'verify': false}} if not pgbaton_verifies else {},
+       {'tls': {'verify': false}} if not pgbaton_verifies or pgbaton_only_encrypts else {},
        {'tls': {'plain_http': 'health'}} if pgbaton_tls_only | bool and pgbaton_verifies else {},
        {'postgresql': {'pg_hba': pgbaton_plain.postgresql.pg_hba | map('regex_replace', '^host(?=\s)', 'hostssl') | list}}
        if pgbaton_tls_only | bool and pgbaton_verifies and (not pgbaton_heritage or pgbaton_sets_hba) else {},
