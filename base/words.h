@@ -33,6 +33,7 @@
 #define WORDS_BUSY           " already in progress"
 #define WORDS_UNKNOWN        "status unknown"
 #define WORDS_CALLED_OFF     "Switchover called off"
+#define WORDS_TLS_FILES      "PostgreSQL cannot load its files for TLS"
 #define WORDS_RELOAD_FAILED  "reload failed: "
 #define WORDS_RELOAD_IN_PART "reload scheduled, but "
 #define WORDS_NOT_PENDING    "no restart is pending"

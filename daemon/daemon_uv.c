@@ -296,22 +296,28 @@ static void tell_caller(struct daemon *daemon, const struct problems *problems)
 }
 
 /* The log has all problems, and `list` shows the first one. */
+static void note_first_error(const struct problems *problems, struct ha_settings *settings)
+{
+    uint32_t first = 0;
+
+    while (first < problems->count && !problems->items[first].is_error) {
+        first++;
+    }
+    text_copy_short(
+        settings->fault, sizeof settings->fault,
+        first < problems->count ? problems->items[first].text : "its log says why");
+}
+
 static void refuse_reload(struct daemon *daemon)
 {
     const struct problems *problems = &daemon->problems;
     struct ha_settings settings;
-    uint32_t first = 0;
 
     log_error("the settings were not reloaded; the old ones stay in effect");
     reload_add_failure(daemon, "the old settings stay in effect; correct this, and reload again:");
     tell_caller(daemon, problems);
-    while (first < problems->count && !problems->items[first].is_error) {
-        first++;
-    }
     settings_ha(daemon, &settings);
-    text_copy_short(
-        settings.fault, sizeof settings.fault,
-        first < problems->count ? problems->items[first].text : "its log says why");
+    note_first_error(problems, &settings);
     daemon_feed(daemon, (struct ha_event){.kind = HA_EVENT_SETTINGS, .settings = &settings});
 }
 
@@ -344,6 +350,9 @@ void daemon_reload(struct daemon *daemon)
     text_copy_cut(daemon->reloaded.waiting, sizeof daemon->reloaded.waiting, waiting);
     settings_ha(daemon, &settings);
     text_copy_cut(settings.waiting, sizeof settings.waiting, waiting);
+    if (daemon->problems.error_count > 0) { /* The next start would fail for such a file. */
+        note_first_error(&daemon->problems, &settings);
+    }
     if (daemon->local != NULL) {
         local_ask_reload(daemon->local);
     }

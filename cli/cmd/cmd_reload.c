@@ -13,6 +13,15 @@ static const char *without(const char *body, const char *beginning)
     return text_starts_with(body, beginning) ? &body[strlen(beginning)] : body;
 }
 
+/* The daemon may have found a broken certificate before this reload, whose purpose is to load it.
+ * Other commands reload for other reasons, and continue. */
+static bool has_failed(struct client_answer *answer)
+{
+    return ctl_answer_code(answer) == ANSWER_RELOAD_FAILED ||
+           (ctl_answer_code(answer) == ANSWER_RELOAD_IN_PART &&
+            strstr(ctl_answer_text(answer), WORDS_TLS_FILES) != NULL);
+}
+
 /* The code is 202 even if the member has refused its settings, because Patroni's is. */
 static int reload_member(struct ctl *ctl, const struct node *member)
 {
@@ -41,9 +50,10 @@ static int reload_member(struct ctl *ctl, const struct node *member)
                 "reload " PRODUCT_NAME "` there, or send SIGHUP to its daemon.\n",
                 name);
         }
-    } else if (ctl_answer_code(&answer) == ANSWER_RELOAD_FAILED) {
+    } else if (has_failed(&answer)) {
         (void)printf(
-            "Failed: reload for member %s: %s\n", name, without(body, WORDS_RELOAD_FAILED));
+            "Failed: reload for member %s: %s\n", name,
+            without(without(body, WORDS_RELOAD_FAILED), WORDS_RELOAD_IN_PART));
     } else {
         (void)printf(
             "%s member %s\n",

@@ -171,8 +171,10 @@ static enum status put_conf(
     return status;
 }
 
-/* What ALTER SYSTEM has set, without what the daemon itself has there. */
-static enum status put_auto(const struct files *files, const char *trial, struct err *err)
+/* What ALTER SYSTEM has set, without what the daemon itself has there. Each trial gets the lines
+ * for TLS, because these are never taken back. */
+static enum status put_auto(
+    const struct files *files, const char *trial, bool is_whole, struct err *err)
 {
     char path[FILES_PATH_SIZE];
     char *data = NULL;
@@ -186,7 +188,7 @@ static enum status put_auto(const struct files *files, const char *trial, struct
     made = status == STATUS_OK ? malloc(strlen(data) + 1) : NULL;
     if (made != NULL) {
         text_init(&text, made, strlen(data) + 1);
-        settings_strip_auto(data, &text);
+        (is_whole ? settings_strip_auto : settings_keep_tls)(data, &text);
         status = put_file(trial, "postgresql.auto.conf", made, text.length, err);
     }
     free(made);
@@ -202,9 +204,8 @@ static enum status make(
         const char *name;
         const char *text;
     } lines[] = {
-        {"postgresql.auto.conf", settings->with_auto ? NULL : ""},
-        {"pg_hba.conf",          settings->hba                  },
-        {"pg_ident.conf",        settings->ident                },
+        {"pg_hba.conf",   settings->hba  },
+        {"pg_ident.conf", settings->ident},
     };
     enum status status = put_dirs(trial, err);
 
@@ -219,8 +220,8 @@ static enum status make(
             status = put_file(trial, lines[i].name, lines[i].text, strlen(lines[i].text), err);
         }
     }
-    if (status == STATUS_OK && settings->with_auto) {
-        status = put_auto(files, trial, err);
+    if (status == STATUS_OK) {
+        status = put_auto(files, trial, settings->with_auto, err);
     }
     if (status == STATUS_OK) {
         status = put_conf(files, trial, settings->conf, live, err);

@@ -76,6 +76,32 @@ static bool is_for_all_nodes(const char *name, const struct conf_line *line)
     return !is_place(name);
 }
 
+static bool is_for_tls(const char *name, const struct conf_line *line)
+{
+    (void)line;
+    return text_starts_with(name, "ssl");
+}
+
+bool settings_is_for_access(const char *name)
+{
+    char head[sizeof "ssl"];
+
+    text_copy_cut(head, sizeof head, name);
+    return text_equal_nocase(head, "ssl") || text_equal_nocase(name, "hba_file") ||
+           text_equal_nocase(name, "ident_file");
+}
+
+static bool is_for_access(const char *name, const struct conf_line *line)
+{
+    (void)line;
+    return settings_is_for_access(name);
+}
+
+static bool is_not_for_access(const char *name, const struct conf_line *line)
+{
+    return !is_for_access(name, line);
+}
+
 /* Copies the lines that may stay. `stays` gets the name in lower case. */
 static void copy_lines(
     const char *file_text, bool (*stays)(const char *name, const struct conf_line *line),
@@ -114,6 +140,18 @@ void settings_strip_libraries(const char *file_text, struct text *out)
 void settings_strip_places(const char *file_text, struct text *out)
 {
     copy_lines(file_text, is_for_all_nodes, out);
+}
+
+void settings_keep_tls(const char *file_text, struct text *out)
+{
+    copy_lines(file_text, is_for_tls, out);
+}
+
+void settings_take_back(const char *before, const char *now, struct text *out)
+{
+    copy_lines(before, is_not_for_access, out);
+    text_add(out, out->length == 0 || text_ends_with(out->data, "\n") ? "" : "\n");
+    copy_lines(now, is_for_access, out);
 }
 
 bool settings_is_closed(const char *file_text)

@@ -53,6 +53,16 @@ void settings_strip_libraries(const char *file_text, struct text *out);
  */
 void settings_strip_places(const char *file_text, struct text *out);
 
+/* True for the parameters of TLS, hba_file and ident_file. No fallback takes them back. */
+bool settings_is_for_access(const char *name);
+
+/* Copies only the lines of a postgresql.auto.conf that set parameters of TLS. */
+void settings_keep_tls(const char *file_text, struct text *out);
+
+/* Copies the text `before`, but with the lines that `now` has for settings_is_for_access(). `out`
+ * must have room for both texts and a line feed. */
+void settings_take_back(const char *before, const char *now, struct text *out);
+
 /* True if the file sets `name` to a value that is not empty, and does not begin with a quote of its
  * own. The last line with this name counts. */
 bool settings_has_value(const char *file_text, const char *name);

@@ -24,6 +24,13 @@ bool trial_lacks_library(const char *output)
            strstr(output, "incompatible library \"") != NULL;
 }
 
+bool trial_is_about_tls_file(const char *complaint)
+{
+    return strstr(complaint, "certificate file \"") != NULL ||
+           strstr(complaint, "private key") != NULL ||
+           strstr(complaint, "certificate revocation list") != NULL;
+}
+
 uint64_t trial_missing_memory(const char *output)
 {
     static const char words[] = "(currently ";

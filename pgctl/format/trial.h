@@ -47,6 +47,9 @@ void trial_explain_listen(const char *output, uint16_t port, char why[PG_TEXT_SI
 /* True if it has ended because a library is missing or made for another server. */
 bool trial_lacks_library(const char *output);
 
+/* True if the complaint says that a certificate, a key or a list of revoked ones cannot be used. */
+bool trial_is_about_tls_file(const char *complaint);
+
 /* How much shared memory it could not get; 0 if this was not the reason. */
 uint64_t trial_missing_memory(const char *output);
 

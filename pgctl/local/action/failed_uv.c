@@ -3,7 +3,7 @@
  *
  * What the trial of the settings did not show may still be their fault. So the next start has those
  * of the last start that came up. If this does not help either, it was not the settings. A value
- * that cannot stop a start stays, such as a time zone.
+ * that cannot stop a start stays, such as a time zone. So do TLS and the files with access rules.
  */
 #include "pgctl/local/action/failed_uv.h"
 
@@ -87,7 +87,7 @@ static void after_auto(struct local *local, struct job *job)
             why);
     }
     if (!args->is_disk_full && !local->went_back && ended_by_itself(local) &&
-        check_go_back(local, &job->text, why)) {
+        check_go_back(local, job->text, why)) {
         local->went_back = true;
         (void)problem_set(local, FINDING_SETTINGS_TAKEN_BACK, why);
         act_log(

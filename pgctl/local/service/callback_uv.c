@@ -104,8 +104,9 @@ void local_ask_reload(struct local *local)
     local->callbacks->reload_asked = true;
     (void)problem_forget(local, TOPIC_ALTER_SYSTEM);
     note_result(local, "", 0);
-    if (local->went_back) {
-        check_forget(local); /* What kept the server from starting may be gone by now. */
+    /* What kept the server from starting may be gone by now, or a certificate may be new. */
+    if (local->went_back || check_has_tls_files(local)) {
+        check_forget(local);
     }
 }
 

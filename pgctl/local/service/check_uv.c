@@ -64,6 +64,15 @@ static bool is_on(const char *conf, const char *name)
            node_bool(&(struct node){.kind = NODE_STRING, .text = value}, &on) && on;
 }
 
+static bool has_value(const char *conf, const char *name, const char *wanted)
+{
+    char value[CHECK_VALUE_SIZE];
+    struct text text;
+
+    text_init(&text, value, sizeof value);
+    return conf != NULL && settings_get(conf, name, &text) && text_equal(value, wanted);
+}
+
 /*
  * A server that had TLS would take clients without it, or could be the primary for none. One that
  * had libraries would lose all of them for one that is missing, even those that audit or check.
@@ -115,27 +124,47 @@ static bool may_be_at_fault(const struct pgparam *param, const char *why)
     return at_start_can_fail(param->name) || trial_blame(bytes, why, name);
 }
 
-bool check_go_back(struct local *local, char **live, const char *why)
+/* Returns the text `live` with the present parameters for access behind it, where they win. TLS may
+ * have been turned on since that start. */
+static char *keep_access(const char *live, const struct pgparams *pgparams)
 {
-    struct pgparams *pgparams = calloc(1, sizeof *pgparams);
+    const size_t size = strlen(live) + TEXT_BYTES;
+    char *data = malloc(size);
+    struct text text;
+
+    ASSERT(data != NULL);
+    text_init(&text, data, size);
+    text_addf(&text, "%s\n", live);
+    for (uint32_t i = 0; i < pgparams->count; i++) {
+        if (settings_is_for_access(pgparams->items[i].name)) {
+            settings_add(&text, pgparams->items[i].name, pgparams->items[i].value);
+        }
+    }
+    return data;
+}
+
+bool check_go_back(struct local *local, const char *live, const char *why)
+{
     const struct check_refused *now = &local->refused;
-    struct check_refused next = {.hba = now->hba, .ident = now->ident, .live = *live};
+    struct check_refused next = {.hba = now->hba, .ident = now->ident};
     const size_t used = local->tree.used;
+    struct pgparams *pgparams;
     bool differs = false;
 
+    if (live == NULL) {
+        return false;
+    }
+    pgparams = calloc(1, sizeof *pgparams);
     ASSERT(pgparams != NULL);
+    local_conf_params(local, NULL, local_role(local), now, pgparams);
+    next.live = keep_access(live, pgparams);
     for (uint32_t i = 0; i < now->count; i++) {
         (void)refuse_name(&next, now->names[i].name);
     }
-    local_conf_params(local, NULL, local_role(local), now, pgparams);
-    for (uint32_t i = 0; i < pgparams->count && *live != NULL; i++) {
+    for (uint32_t i = 0; i < pgparams->count; i++) {
         const struct pgparam *param = &pgparams->items[i];
-        char value[CHECK_VALUE_SIZE];
-        struct text text;
 
-        text_init(&text, value, sizeof value);
-        if ((!settings_get(*live, param->name, &text) || !text_equal(value, param->value)) &&
-            may_be_at_fault(param, why)) {
+        if (!has_value(next.live, param->name, param->value) && may_be_at_fault(param, why)) {
             differs = refuse_name(&next, param->name) || differs;
         }
     }
@@ -144,7 +173,8 @@ bool check_go_back(struct local *local, char **live, const char *why)
     if (differs) {
         free(local->refused.live);
         local->refused = next;
-        *live = NULL;
+    } else {
+        free(next.live);
     }
     return differs;
 }
@@ -281,6 +311,46 @@ static void add_reason(struct check *check, const char *reason, const char *cons
     }
 }
 
+/*
+ * True if a file for TLS is broken, and no change of the settings has brought it in. Leaving out a
+ * parameter would then give up TLS, or show clients another certificate. `name` is the parameter
+ * that the complaint is about, or NULL.
+ */
+static bool is_tls_file_broken(const struct check *check, const char *complaint, const char *name)
+{
+    const char *live = check->found.live;
+    char value[CHECK_VALUE_SIZE];
+    struct text text;
+
+    text_init(&text, value, sizeof value);
+    if (!trial_is_about_tls_file(complaint) ||
+        (is_on(check->params, "ssl") && !is_on(live, "ssl"))) {
+        return false;
+    }
+    return name == NULL ||
+           (settings_get(check->params, name, &text) && has_value(live, name, value));
+}
+
+static void tell_tls_file(struct check *check, const char *complaint)
+{
+    char reason[REASON_SIZE + sizeof WORDS_TLS_FILES];
+    char why[REASON_SIZE];
+    char key[FILES_PATH_SIZE];
+    struct text text;
+
+    text_init(&text, key, sizeof key);
+    if (strchr(complaint, '"') != NULL) {
+        text_copy_short(why, sizeof why, complaint);
+    } else { /* The key is of another kind than the certificate, or has a wrong passphrase. */
+        text_print(
+            why, sizeof why, "%s (%s)", complaint,
+            settings_get(check->params, "ssl_key_file", &text) ? key : "see ssl_key_file");
+    }
+    text_print(reason, sizeof reason, WORDS_TLS_FILES ": %s", why);
+    findings_add(&check->refusals, FINDING_TLS_FILES_REFUSED, why);
+    add_reason(check, reason, "a server that runs keeps the old ones, but it " WORDS_NO_START);
+}
+
 /* Leaves out what the complaint is about. False if this was done before, or it is not known. */
 static bool take_complaint(struct check *check, const struct trial_complaint *complaint)
 {
@@ -288,6 +358,7 @@ static bool take_complaint(struct check *check, const struct trial_complaint *co
     char reason[REASON_SIZE];
     char name[PG_NAME_SIZE];
     const struct check_name *known;
+    bool is_blamed;
     bool helps;
     bool *section = complaint->subject == TRIAL_HBA     ? &found->hba
                     : complaint->subject == TRIAL_IDENT ? &found->ident
@@ -302,7 +373,12 @@ static bool take_complaint(struct check *check, const struct trial_complaint *co
         add_reason(check, reason, "the file stays as it is");
         return is_new;
     }
-    if (!trial_blame(check->params, complaint->text, name)) {
+    is_blamed = trial_blame(check->params, complaint->text, name);
+    if (is_tls_file_broken(check, complaint->text, is_blamed ? name : NULL)) {
+        tell_tls_file(check, complaint->text);
+        return false;
+    }
+    if (!is_blamed) {
         (void)snprintf(reason, sizeof reason, "PostgreSQL would not start: %s", complaint->text);
         findings_add(&check->refusals, FINDING_SETTINGS_STOP_START, complaint->text);
         add_reason(check, reason, "change the file or the setting that it is about");
@@ -829,6 +905,26 @@ void check_start(struct local *local)
         local->check->again = true;
     } else {
         submit(local, local->check);
+    }
+}
+
+bool check_has_tls_files(const struct local *local)
+{
+    return local->check->tls_seen != 0 || conf_tls_own_parameter(local->pg.root) != NULL;
+}
+
+/* A renewal writes one file after the other, so they have to be the same at two looks. */
+void check_note_tls_files(struct local *local, uint64_t stamp)
+{
+    struct check *check = local->check;
+    const bool is_steady = stamp == check->tls_seen || stamp == 0;
+
+    check->tls_seen = stamp;
+    if (is_steady && stamp != check->tls_tried && !check->running && !local->went_back &&
+        !local->busy && !local->closing) {
+        check->tls_tried = stamp;
+        check_forget(local);
+        submit(local, check);
     }
 }
 

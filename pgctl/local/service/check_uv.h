@@ -30,7 +30,9 @@ struct check {
     bool is_void;      /* The settings that the candidate was made with may be gone. */
     bool is_as_before; /* The settings are those of the last check, and so is what was found. */
     uint32_t round;
-    uint64_t hash; /* Of the settings for both roles; 0: PostgreSQL could not be asked. */
+    uint64_t hash;      /* Of the settings for both roles; 0: PostgreSQL could not be asked. */
+    uint64_t tls_seen;  /* See check_note_tls_files(): the last stamp, ... */
+    uint64_t tls_tried; /* ... and the last one that has caused a check. */
     char *params;
     struct check_refused found; /* What this check has found so far. */
     struct findings refusals;   /* The same as `reasons`. */
@@ -47,10 +49,17 @@ bool check_holds_up(struct local *local, local_step *next);
 
 /*
  * Refuses the values that differ from those of `live`, the text of an older postgresql.conf, and
- * that can explain a start which has failed for `why`. If the function keeps this text, `live`
- * becomes NULL. False if there is no such value.
+ * that can explain a start which has failed for `why`. The parameters for TLS and for the files
+ * with access rules stay as they are. False if there is no such value, or if `live` is NULL.
  */
-bool check_go_back(struct local *local, char **live, const char *why);
+bool check_go_back(struct local *local, const char *live, const char *why);
+
+/* `stamp` changes with the user's files for TLS that the running server names, and is 0 if there
+ * are none. After a change, PostgreSQL is asked whether it can load them. */
+void check_note_tls_files(struct local *local, uint64_t stamp);
+
+/* True if there are such files. They may have changed although the settings have not. */
+bool check_has_tls_files(const struct local *local);
 
 /*
  * Finds out whether the server of this node, which has ended, could not listen at its addresses.

@@ -110,6 +110,44 @@ def test_tls_enable_replaces_a_self_signed_certificate():
         assert lab.sql("n1", "SHOW ssl_cert_file") == [(f"{lab.node('n1').raft}/tls-node.pem",)]
 
 
+def test_a_broken_renewal_is_reported_and_no_fallback_gives_up_tls():
+    def fails_and_names(file):
+        done = reload(lab, "n1")
+        assert done.returncode == 1 and str(file) in done.stdout + done.stderr, done
+
+    def starts():
+        return node.log.read_text().count("PostgreSQL ended while it was starting")
+
+    with AlwaysBareLab(names=("n1",), dcs={"ttl": 10}) as lab:
+        node = lab.node("n1")
+        certificate, key = make_pair(node.home, "node")
+        good, other = key.read_text(), make_pair(node.home, "other")[1].read_text()
+        lab.start()
+        lab.wait_for_primary()
+        # So the last start, to which the daemon may fall back, had no TLS.
+        node.change_settings({"postgresql": {"parameters": {
+            "ssl": "on", "ssl_cert_file": str(certificate), "ssl_key_file": str(key)}}})
+        assert reload(lab, "n1").returncode == 0
+        lab.wait_for(lambda: lab.sql("n1", SESSION) == [(True,)], "TLS")
+
+        key.write_text(other)
+        fails_and_names(key)
+        fails_and_names(key)
+        lab.wait_for(lambda: "will not start again" in lab.ctl("list").stdout, "the warning")
+        assert lab.sql("n1", SESSION) == [(True,)]
+
+        lab.kill_postmaster("n1")
+        lab.wait_for(lambda: starts() >= 2 or lab.try_sql("n1", "SHOW ssl"), "two starts")
+        assert lab.try_sql("n1", "SHOW ssl") is None
+        key.write_text(good)
+        lab.wait_for(lambda: lab.try_sql("n1", "SHOW ssl"), "the server")
+        assert lab.sql("n1", SESSION) == [(True,)]
+        lab.wait_for(lambda: not warns(lab), "the end of the warning")
+
+        certificate.write_text("damaged")
+        lab.wait_for(lambda: warns(lab), "a warning without a reload")
+
+
 def test_a_postgresql_without_ssl_starts_all_the_same():
     with AlwaysBareLab(names=("n1",)) as lab:
         node = lab.node("n1")

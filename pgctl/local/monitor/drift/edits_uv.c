@@ -15,16 +15,19 @@
 #include <string.h>
 
 #include "base/act.h"
+#include "base/bytes.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "conf/tls.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/monitor/replication/sync_uv.h"
+#include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/sql/hostaddr_sys.h"
@@ -91,6 +94,15 @@ static const char start_query[] =
     "pg_catalog.format('%s/%s.so', c.setting, library[1]), true)).size"
     " FROM pg_catalog.pg_config() c WHERE c.name OPERATOR(pg_catalog.=) 'PKGLIBDIR') IS NULL"
     " LIMIT 1";
+
+/* A text that changes with the user's files for TLS; null if there are none. */
+static const char tls_query[] =
+    "SELECT pg_catalog.string_agg(pg_catalog.concat_ws(' ', path, size, modification, change), ' ')"
+    " FROM pg_catalog.unnest('{ssl_cert_file,ssl_key_file,ssl_ca_file,ssl_crl_file}'"
+    "::pg_catalog.text[]) AS key, pg_catalog.current_setting(key) AS path,"
+    " pg_catalog.pg_stat_file(path, true) WHERE pg_catalog.current_setting('ssl')::pg_catalog.bool"
+    " AND path OPERATOR(pg_catalog.!~) '^$|(" CONF_TLS_NODE_FILE "|" CONF_TLS_SELF_SIGNED_FILE
+    ")$'";
 
 enum column {
     COLUMN_NAMES,
@@ -289,6 +301,19 @@ static void on_start_line(void *owner, const struct sql_result *result)
     }
 }
 
+/* The query fails if PostgreSQL may not look into the directory of such a file. */
+static void on_tls_files(void *owner, const struct sql_result *result)
+{
+    const char *stamp;
+
+    if (result->failure != SQL_FAILURE_NONE && result->failure != SQL_FAILURE_STATEMENT) {
+        log_debug("it is not known whether the files for TLS have changed: %s", result->text);
+        return;
+    }
+    stamp = result->failure == SQL_FAILURE_NONE ? sql_cell(result, 0, 0) : result->text;
+    check_note_tls_files(owner, stamp == NULL ? 0 : hash64(HASH64_SEED, stamp, strlen(stamp)) | 1);
+}
+
 static void on_answer(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
@@ -333,6 +358,7 @@ void edits_watch(struct local *local)
     }
     if (!local->closely && !local->busy) {
         (void)watch_ask(local, start_query, on_start_line);
+        (void)watch_ask(local, tls_query, on_tls_files);
     }
     if (!watch_ask(local, query, on_answer)) { /* Asked again with the next status. */
         return;
