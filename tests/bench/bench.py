@@ -9,6 +9,7 @@ With --application it measures what real drivers and pools see; see `--applicati
 With --errors it counts the errors of each way in each event; see `--errors --help`.
 With --backups it measures backups and restores; see `--backups --help`.
 With --segments it measures a restore from large archives.
+With --tls it measures what TLS for replication costs under pgbench.
 """
 
 import argparse
@@ -42,6 +43,7 @@ import report  # noqa: E402
 import scenarios  # noqa: E402
 import segments  # noqa: E402
 import systems  # noqa: E402
+import tls_cost  # noqa: E402
 
 OUT = lab.ROOT / "build/bench"
 PAGE = lab.ROOT / "docs/dev/measurements.md"
@@ -232,6 +234,8 @@ def main():
         return errors.main([word for word in sys.argv[1:] if word != "--errors"], CLIENTS_PAGE)
     if "--segments" in sys.argv:
         return segments.main([word for word in sys.argv[1:] if word != "--segments"])
+    if "--tls" in sys.argv:
+        return tls_cost.main([word for word in sys.argv[1:] if word != "--tls"])
     if "--backups" in sys.argv:
         return backups.main([word for word in sys.argv[1:] if word != "--backups"], PAGE)
     options = arguments()
