@@ -173,6 +173,20 @@ static void add_pooling(const struct plan *plan, struct text *out)
              "server_reset_query_always = 1\n");
 }
 
+/* PgBouncer 1.18 uses no TLS unless it is told to. */
+static void add_optional_tls(const struct plan *plan, struct text *out)
+{
+    text_add(out, "server_tls_sslmode = prefer\n");
+    if (plan->tls != NULL && plan->has_pgbouncers) {
+        text_add(
+            out, "; The daemon renews these files, and has PgBouncer read them.\n"
+                 "client_tls_sslmode = allow\n"
+                 "client_tls_ca_file = " PLAN_STORE_DIR "/" CONF_TLS_AUTHORITY_FILE "\n"
+                 "client_tls_cert_file = " PLAN_STORE_DIR "/" CONF_TLS_NODE_FILE "\n"
+                 "client_tls_key_file = " PLAN_STORE_DIR "/" CONF_TLS_NODE_FILE "\n");
+    }
+}
+
 void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
 {
     text_add(
@@ -225,14 +239,16 @@ void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
         "tcp_keepidle = 1\n"
         "tcp_keepintvl = 1\n"
         "tcp_keepcnt = 2\n");
-    if (plan->tls != NULL && plan->has_pgbouncers) {
+    if (plan->demands_tls && plan->has_pgbouncers) {
         text_add(out, "; The daemon renews these files, and has PgBouncer read them.\n");
         proxies_add_pgbouncer_tls(PLAN_STORE_DIR, "require", out);
-    } else if (plan->tls != NULL) {
+    } else if (plan->demands_tls) {
         text_add(
             out, "; Put the output of `" CTL_NAME " tls authority` into this file.\n"
                  "server_tls_ca_file = " LAYOUT_PGBOUNCER_DIR "/ca.crt\n"
                  "server_tls_sslmode = verify-ca\n");
+    } else {
+        add_optional_tls(plan, out);
     }
 }
 

@@ -488,8 +488,23 @@ static enum status read_auto(
     return status;
 }
 
+/* TLS and the access rules are never taken back. The result is for free(). */
+static char *with_access_of(const char *text, const char *now)
+{
+    const size_t size = strlen(text) + strlen(now) + 2;
+    char *made = malloc(size);
+    struct text out;
+
+    ASSERT(made != NULL);
+    text_init(&out, made, size);
+    settings_take_back(text, now, &out);
+    return made;
+}
+
 static enum status take_back(const struct files *files, bool *taken, struct err *err)
 {
+    char *same = NULL;
+    char *back = NULL;
     char *now = NULL;
     char *before = NULL;
     enum status status = read_auto(files, AUTO_CONF, &now, err);
@@ -497,13 +512,19 @@ static enum status take_back(const struct files *files, bool *taken, struct err 
     if (status == STATUS_OK) {
         status = read_auto(files, AUTO_BACKUP, &before, err);
     }
-    if (status == STATUS_OK && !text_equal(now, before)) {
-        *taken = true;
+    if (status == STATUS_OK) {
+        same = with_access_of(now, now);
+        back = with_access_of(before, now);
+        *taken = !text_equal(same, back);
+    }
+    if (*taken) {
         status = write_in(files->data_dir, AUTO_REFUSED, now, err);
     }
     if (status == STATUS_OK && *taken) {
-        status = put_auto_conf(files, before, true, err);
+        status = put_auto_conf(files, back, true, err);
     }
+    free(same);
+    free(back);
     free(now);
     free(before);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
