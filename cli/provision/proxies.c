@@ -150,27 +150,29 @@ void proxies_add_pgbouncer_tls(const char *store_dir, const char *mode, struct t
         store_dir, mode, store_dir, store_dir, store_dir);
 }
 
-/* The version of PgBouncer is not known here, and an unknown key stops its start. So the file cannot
- * have max_prepared_statements. The reset protects the clients in every version. */
+/* The version of PgBouncer is not known here, and an unknown key stops its start. So the file
+ * cannot have max_prepared_statements. The reset protects the clients in every version. */
 static void add_pooling(const struct plan *plan, struct text *out)
 {
     if (plan->has_pgbouncers) {
         text_add(out, "listen_addr = *\npool_mode = transaction\n");
     } else {
         text_add(
-            out, "; Clients of other machines would pass pg_hba as this machine, and without TLS.\n"
-                 "listen_addr = localhost\n"
-                 "; Each session keeps its server connection, so the pool is as large as the default\n"
-                 "; of max_client_conn. For pool_mode = transaction, 20 is usually enough.\n"
-                 "pool_mode = session\n"
-                 "default_pool_size = 100\n"
-                 "; After a burst of clients the server soon gets its connections back.\n"
-                 "server_idle_timeout = 10\n");
+            out,
+            "; Clients of other machines would pass pg_hba as this machine, and without TLS.\n"
+            "listen_addr = localhost\n"
+            "; Each session keeps its server connection, so the pool is as large as the default\n"
+            "; of max_client_conn. For pool_mode = transaction, 20 is usually enough.\n"
+            "pool_mode = session\n"
+            "default_pool_size = 100\n"
+            "; After a burst of clients the server soon gets its connections back.\n"
+            "server_idle_timeout = 10\n");
     }
     text_add(
-        out, "; With transaction pooling this runs DISCARD ALL after each transaction. Without it a\n"
-             "; client can run another client's prepared statement, or inherit its settings.\n"
-             "server_reset_query_always = 1\n");
+        out,
+        "; With transaction pooling this runs DISCARD ALL after each transaction. Without it a\n"
+        "; client can run another client's prepared statement, or inherit its settings.\n"
+        "server_reset_query_always = 1\n");
 }
 
 /* PgBouncer 1.18 uses no TLS unless it is told to. */

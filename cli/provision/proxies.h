@@ -27,8 +27,8 @@ bool proxies_haproxy_is_local(const char *text);
 void proxies_change_haproxy(
     const char *text, const struct plan_node *node, bool is_gone, struct text *out);
 
-/* With `has_pgbouncers` it is for the nodes, and pools transactions. Otherwise it pools the sessions
- * of its own machine, and leads to the vip, or to HAProxy on that machine. */
+/* With `has_pgbouncers` it is for the nodes, and pools transactions. Otherwise it pools the
+ * sessions of its own machine, and leads to the vip, or to HAProxy on that machine. */
 void proxies_add_pgbouncer(const struct plan *plan, struct text *out);
 
 /* The lines by which a PgBouncer on a node uses that node's certificate. `mode` is its
