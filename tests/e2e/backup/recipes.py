@@ -58,7 +58,8 @@ class Cluster:
     def local(self, text):
         """The machines share /srv, /usr and /root with this one, so those paths are others."""
         return (here(text).replace("/srv/backup", str(self.folder / "backup"))
-                .replace("/usr/local/bin", str(self.programs)).replace("/root/", "/etc/"))
+                .replace("/usr/local/bin", str(self.programs)).replace("/root/", "/etc/")
+                .replace("choose-a-long-one", "4be07c19d2a6f358"))
 
     def line(self, page, part):
         return self.local(next(line for line in manual.lines(manual.page(page)) if part in line))

@@ -125,7 +125,7 @@ def test_three_machines_become_a_cluster_by_the_steps_of_the_documentation(clust
         machine.run("install", "-o", "postgres", "-g", "postgres", "-m", "600",
                     f"{EXAMPLES}/{name}.yaml", SETTINGS)
         machine.run("sed", "-i", "-e", f"s/10[.]0[.]0[.]/{net.SUBNET}/g",
-                    "-e", "s/change-me-to-a-long-random-text/9f2c7d1e8b6a4035/",
+                    "-e", "s/change-me/9f2c7d1e8b6a4035/",
                     "-e", "s/ttl: 2 /ttl: 8 /", SETTINGS)  # Others use this machine as well.
         machine.run("runuser", "-u", "postgres", "--", "pgbaton", "--validate-config", SETTINGS)
         machine.run("systemctl", "enable", "--now", "pgbaton")
@@ -159,7 +159,7 @@ def clients(cluster, folder):
     settings = re.sub(r"10\.0\.0\.(?=\d+:)", net.SUBNET, (ROOT / "conf/haproxy.cfg").read_text())
     (folder / "haproxy.cfg").write_text(settings)
     target = "host=127.0.0.1 port=5000 user=postgres dbname=postgres"
-    environment = {**os.environ, "PGPASSWORD": "change-me-superuser"}
+    environment = {**os.environ, "PGPASSWORD": "9f2c7d1e8b6a4035-superuser"}
     pgbench = ["/usr/lib/postgresql/15/bin/pgbench", "--no-vacuum"]
 
     def start(*command):
@@ -366,7 +366,7 @@ def test_removing_the_package_hands_over_and_purging_it_leaves_the_data(cluster)
     cluster[other].wait_for(lambda: any(member["Role"] == "Leader" and name != old
                                         for name, member in cluster.members().items()),
                             60, "primary")
-    search = ("grep", "-rlF", "--devices=skip", "change-me-",
+    search = ("grep", "-rlF", "--devices=skip", "9f2c7d1e8b6a4035-",
               "/etc", "/var/lib", "/var/log", "/run")
     assert f"{DATA}.pgpass" in machine.run(*search)
     machine.run("cp", f"{DATA}.pgpass", "/var/lib/postgresql/15/earlier.pgpass")

@@ -4,7 +4,9 @@ wrote still works.
 `make e2e-releases` runs this. It takes minutes, so `make check-all` has only test_upgrade.py.
 """
 
+import json
 import os
+import re
 import shutil
 
 import pytest
@@ -260,9 +262,15 @@ def test_the_programs_know_every_command_and_option(idle_lab, release):
 # --- Settings. ---
 
 
+def with_own_passwords(recorded):
+    """The manual says to replace the passwords of the samples, and a new cluster insists on it."""
+    samples = r'change-me|(?<=password: )secret\b|(?<=[":])secret(?=")'
+    return json.loads(re.sub(samples, "5d1e0b7a94c3", json.dumps(recorded)))
+
+
 @last_release
 def test_the_samples_are_taken(idle_lab, release):
-    recorded = release.recorded("keys")
+    recorded = with_own_passwords(release.recorded("keys"))
     password = {"PGBATON_RAFT_PASSWORD": recorded["base"]["raft"]["password"]}
     for name, text in recorded["samples"].items():
         checked = release_settings.validate(idle_lab, BUILD, text, **password)
@@ -277,7 +285,7 @@ def has_key(tree, key):
 
 @last_release
 def test_every_key_and_variable_is_taken_with_the_values_that_the_release_names(idle_lab, release):
-    recorded = release.recorded("keys")
+    recorded = with_own_passwords(release.recorded("keys"))
     base, broken = recorded["base"], []
     for case in recorded["values"]:
         checked = release_settings.validate_value(idle_lab, BUILD, base, case, "--print")
