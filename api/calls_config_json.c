@@ -9,6 +9,7 @@
 #include "api/calls.h"
 #include "base/text.h"
 #include "conf/limits_json.h"
+#include "conf/sample_passwords.h"
 #include "conf/tree_json.h"
 
 #define EXAMINE_MS 5000
@@ -158,6 +159,14 @@ static void set_config(
     struct err err;
     char *config;
 
+    /* The cluster would run the commands of this configuration once the password is corrected. */
+    if (cluster->system_identifier == 0 && sample_passwords_open_api(exchange->api->conf)) {
+        answer_sentence(
+            exchange, 403,
+            "a new cluster takes no change with a sample password: set another "
+            "restapi.authentication.password on every node, and restart the daemons");
+        return;
+    }
     if (cluster->config_size > 0 &&
         tree_json_parse(exchange->tree, cluster->config, cluster->config_size, &before, &err) !=
             STATUS_OK) {

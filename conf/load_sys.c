@@ -20,6 +20,7 @@
 #include "conf/first_cluster.h"
 #include "conf/limits_json.h"
 #include "conf/network_sys.h"
+#include "conf/sample_passwords.h"
 #include "conf/secret_sys.h"
 #include "conf/table.h"
 #include "conf/tree_yaml.h"
@@ -458,6 +459,7 @@ static void check_authority(const struct node *secret, struct problems *problems
 static void check_more(const struct conf *conf, enum conf_check check, struct problems *problems)
 {
     const uint32_t first = problems->count;
+    bool is_blank;
 
     if (check == CONF_CHECK_CTL) {
         return;
@@ -466,13 +468,17 @@ static void check_more(const struct conf *conf, enum conf_check check, struct pr
     network_check_allowlist(conf->restapi.allowlist, problems);
     check_authority(tree_get(conf->root, "tls.authority_secret"), problems);
     check_authority(tree_get(conf->root, "tls.other_authority_secret"), problems);
-    if (!has_file(conf->postgresql.data_dir, "PG_VERSION") &&
-        !has_file(conf->raft.data_dir, "data.mdb")) {
+    is_blank = !has_file(conf->postgresql.data_dir, "PG_VERSION") &&
+               !has_file(conf->raft.data_dir, "data.mdb");
+    if (is_blank) {
         first_cluster_check(conf, problems);
     }
     if (check == CONF_CHECK_STRICT) {
         problems_refuse_mistakes(problems, first);
     }
+    /* These mistakes are not refused: a node that joins or is adopted cannot choose its passwords.
+     */
+    sample_passwords_check(conf, is_blank && check == CONF_CHECK_STRICT, problems);
 }
 
 /* `file->tree` says afterwards whether the memory was too small. */

@@ -281,9 +281,9 @@ static void advise_pgbouncer(void)
 
     (void)printf("With PgBouncer 1.24 or later, run `sudo " CTL_NAME
                  " pgbouncer enable` on each node instead.\n"
-                 "Before 1.21, turn prepared statements off in each driver, or a client can "
-                 "run another\n"
-                 "client's statement. JDBC and psycopg 3 use them by default.\n");
+                 "With an older one and this file, a prepared statement fails after its "
+                 "transaction, so turn\n"
+                 "them off in each driver. JDBC and psycopg 3 use them by default.\n");
     if (layout != NULL && !text_equal(layout->pgbouncer_user, LAYOUT_USER)) {
         (void)printf(
             "With that file PgBouncer must run as " LAYOUT_USER ", and not as the user %s of its "

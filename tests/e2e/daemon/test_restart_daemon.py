@@ -100,8 +100,8 @@ def test_the_daemon_is_killed_only_if_it_cannot_replace_itself(tmp_path, service
 
 @pytest.mark.parametrize("is_generated", [True, False])
 def test_an_edit_of_pg_hba_conf_is_named_without_the_api(tmp_path, is_generated):
-    settings = yaml.safe_load((ROOT / "conf/n1.yaml").read_text())
-    settings["raft"]["password"] = "9f2c7d1e8b6a4035"
+    sample = (ROOT / "conf/n1.yaml").read_text()
+    settings = yaml.safe_load(sample.replace("change-me", "9f2c7d1e8b6a4035"))
     settings["postgresql"]["data_dir"] = str(tmp_path)
     settings["postgresql"].pop("pg_hba", None)
     (tmp_path / "other.yaml").write_text(yaml.safe_dump(settings))
