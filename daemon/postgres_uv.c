@@ -2,6 +2,8 @@
  * This node's PostgreSQL and its guard: what they report, and what the engine asks of them.
  */
 #include "base/clock_sys.h"
+#include "base/text.h"
+#include "conf/sample_passwords.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
 #include "daemon/vip_tickle_uv.h"
@@ -46,10 +48,29 @@ static void on_local_closed(void *owner)
     daemon_closed_part(owner);
 }
 
+static bool refuses_initdb(void *owner, char why[PG_TEXT_SIZE])
+{
+    const struct daemon *daemon = owner;
+    struct problems problems;
+
+    problems_init(&problems);
+    sample_passwords_check(&daemon->conf.conf, true, &problems);
+    for (uint32_t i = 0; i < problems.count; i++) {
+        if (problems.items[i].is_error) {
+            text_print(
+                why, PG_TEXT_SIZE, "%s; after a correction, restart the daemons",
+                problems.items[i].text);
+            return true;
+        }
+    }
+    return false;
+}
+
 static const struct local_events local_events = {
     .facts = on_facts,
     .done = on_done,
     .send = on_send,
+    .refuses_initdb = refuses_initdb,
     .closed = on_local_closed,
 };
 

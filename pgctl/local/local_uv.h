@@ -26,6 +26,8 @@ struct local_events {
     void (*done)(void *owner, const struct pg_action_done *done);
     /* A message for local_receive() of another node. The bytes are borrowed. It may get lost. */
     void (*send)(void *owner, uint64_t node, const uint8_t *bytes, uint32_t size);
+    /* True, with a reason, if the first data directory must not be made. It may be NULL. */
+    bool (*refuses_initdb)(void *owner, char why[PG_TEXT_SIZE]);
     void (*closed)(void *owner);
 };
 

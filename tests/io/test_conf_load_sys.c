@@ -271,8 +271,8 @@ static void test_checking_prints_one_line_per_problem(void **state)
     assert_int_equal(text[strlen(text) - 1], '\n');
 }
 
-/* What is left to do is the one thing that nobody can do for the user: the password. */
-static void test_the_shipped_samples_lack_only_a_password(void **state)
+/* What is left to do is the one thing that nobody can do for the user: the passwords. */
+static void test_the_shipped_samples_lack_only_passwords(void **state)
 {
     struct world *world = *state;
     static const char *const samples[] = {
@@ -290,7 +290,12 @@ static void test_the_shipped_samples_lack_only_a_password(void **state)
         assert_int_equal(check_into(world->path, output), 1);
         test_ok(file_read(output, text, sizeof text, NULL, &err), &err);
         assert_non_null(strstr(text, "raft.password: is that of the sample"));
-        assert_ptr_equal(strchr(text, '\n'), strrchr(text, '\n')); /* One line. */
+        assert_non_null(strstr(text, "superuser.password: is a sample password"));
+        assert_non_null(strstr(text, "replication.password: is a sample password"));
+        for (char *rest = NULL, *line = strtok_r(text, "\n", &rest); line != NULL;
+             line = strtok_r(NULL, "\n", &rest)) {
+            assert_non_null(strstr(line, "password: is "));
+        }
     }
 }
 
@@ -426,6 +431,7 @@ static void test_everything_in_the_example_may_be_set(void **state)
         assert_true(
             strstr(line, "has no effect") != NULL || strstr(line, "in this version") != NULL ||
             strstr(line, "raft.password: is that of the sample") != NULL ||
+            strstr(line, ": is a sample password") != NULL ||
             strstr(line, "authority_secret: is not the key") != NULL); /* No example may be one. */
     }
     assert_true(world->settings->problems.warning_count > 0);
@@ -604,7 +610,7 @@ int main(void)
         test(test_a_file_that_is_too_long_is_refused),
         test(test_a_file_that_fills_the_memory_is_refused),
         test(test_checking_prints_one_line_per_problem),
-        test(test_the_shipped_samples_lack_only_a_password),
+        test(test_the_shipped_samples_lack_only_passwords),
         test(test_the_example_is_what_the_list_of_keys_says),
         test(test_files_of_tutorials_need_the_section_raft_and_nothing_else),
         test(test_everything_in_the_example_may_be_set),

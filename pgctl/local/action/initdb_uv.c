@@ -609,6 +609,8 @@ static local_step *const steps[] = {
 
 void action_initdb(struct local *local)
 {
+    char why[PG_TEXT_SIZE];
+
     if (!watch_is_gone(local) ||
         (local->facts.data != PG_DATA_EMPTY && local->facts.data != PG_DATA_PARTIAL)) {
         local_finish(
@@ -621,6 +623,10 @@ void action_initdb(struct local *local)
             local, PG_RESULT_REFUSED, (struct pg_position){0},
             "nobody could log in as \"%s\": set postgresql.authentication.superuser.password",
             local_superuser(local));
+        return;
+    }
+    if (local->events->refuses_initdb != NULL && local->events->refuses_initdb(local->owner, why)) {
+        local_finish(local, PG_RESULT_REFUSED, (struct pg_position){0}, "%s", why);
         return;
     }
     step_begin(local, steps);

@@ -256,7 +256,7 @@ def test_the_settings_are_printed_without_their_passwords(write):
     assert shown["name"] == "n7" and shown["raft"]["password"] == "*****"
     assert shown["postgresql"]["authentication"]["superuser"]["password"] == "*****"
     assert shown["etcd"] == {"hosts": "h", "password": "*****"}
-    assert "change-me" not in done.stdout
+    assert "5d1e0b7a94c3" not in done.stdout
 
 
 def test_settings_for_a_running_postgresql_need_only_the_other_nodes(server_port, tmp_path):
@@ -271,7 +271,9 @@ def test_settings_for_a_running_postgresql_need_only_the_other_nodes(server_port
         "username": "dba", "password": 'a "b'}
     assert made["bootstrap"]["dcs"]["postgresql"]["parameters"] == {"max_connections": 123}
 
-    file.write_text(file.read_text().replace("change me", "8c2f51d07be94a3617f0d2c95be8a640"))
+    assert "replication.password: is a sample password" in run("--validate-config", file).stderr
+    text = file.read_text().replace("change me", "8c2f51d07be94a3617f0d2c95be8a640")
+    file.write_text(text.replace("password: secret", "password: 5d1e0b7a94c3"))
     done = run("--validate-config", file)
     assert done.returncode == 0 and "made.yaml" not in done.stderr, done.stderr
     done = run("--generate-config", "--dsn", f"host=127.0.0.1 port={server_port} user=nobody")
