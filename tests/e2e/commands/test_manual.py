@@ -179,7 +179,7 @@ def test_the_daemon_takes_each_sample_of_settings(cluster):
     samples = [text for page in manual.PAGES for text in manual.blocks(page.read_text(), "yaml")]
     assert samples
     for text in samples:
-        sample = yaml.safe_load(here(text))
+        sample = yaml.safe_load(here(text).replace("choose-a-long-one", "4be07c19d2a6f358"))
         if "scrape_configs" in sample:  # It is for Prometheus, to which recipes.py gives it.
             continue
         if "slots" in sample:  # It is a part of the cluster's configuration.
