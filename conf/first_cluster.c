@@ -134,21 +134,33 @@ static void check_replication_password(const struct conf *conf, struct problems 
     }
 }
 
+/* Without the parameter `ssl`, a new cluster has its authority or self-signed certificates. */
+static bool has_tls_for(const struct conf *conf, const char *mode)
+{
+    const struct node *self_signed = tree_get(conf->root, "bootstrap.dcs.self_signed_tls");
+    bool is_on = false;
+
+    if (node_bool(find_parameter(conf, "ssl"), &is_on)) {
+        return is_on;
+    }
+    return conf->tls.authority_secret != NULL ||
+           (text_equal(mode, "require") && (!node_bool(self_signed, &is_on) || is_on));
+}
+
 /* Only a warning, because the node may join a cluster that has got TLS since it was made. */
 static void check_tls(const struct conf *conf, struct problems *problems)
 {
     const struct conf_postgresql *postgresql = &conf->postgresql;
     const char *mode = postgresql->replication.sslmode;
-    bool is_on = false;
 
     if (mode != NULL && (text_equal(mode, "require") || text_starts_with(mode, "verify")) &&
         postgresql->custom_conf == NULL && tree_get(conf->root, "postgresql.config_dir") == NULL &&
         tree_get(conf->root, "bootstrap.dcs.postgresql.custom_conf") == NULL &&
-        !(node_bool(find_parameter(conf, "ssl"), &is_on) && is_on)) {
+        !has_tls_for(conf, mode)) {
         problem_warning(
             problems, tree_get(conf->root, USERS "replication.sslmode"),
-            "no replica can log in with \"%s\", because the new cluster has no TLS; set the "
-            "parameters ssl, ssl_cert_file and ssl_key_file",
+            "no replica can log in with \"%s\", because the new cluster has no TLS that allows it; "
+            "set the parameters ssl, ssl_cert_file and ssl_key_file",
             mode);
     }
 }

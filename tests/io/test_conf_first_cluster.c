@@ -122,13 +122,15 @@ static void test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong(void 
 
 static void test_tls_that_the_new_cluster_lacks_is_a_warning(void **state)
 {
-    static const char without[] = USERS("replication: {sslmode: require}");
+    static const char without[] = USERS("replication: {sslmode: verify-ca}");
+    static const char self_signed[] = USERS("replication: {sslmode: require}");
     static const char with[] =
         PG("authentication: {replication: {sslmode: require}}, parameters: {ssl: on}");
 
     (void)state;
     assert_string_equal(node_file_validate(without), "");
     assert_non_null(strstr(node_file_load(without, CONF_CHECK_STRICT, true), "has no TLS"));
+    assert_null(strstr(node_file_load(self_signed, CONF_CHECK_STRICT, true), "has no TLS"));
     assert_null(strstr(node_file_load(with, CONF_CHECK_STRICT, true), "has no TLS"));
 }
 
