@@ -49,6 +49,13 @@ bool server_is_debians(const struct server *server);
 /* The rules of a pg_hba.conf or pg_ident.conf of PostgreSQL `major`, as a list. */
 struct node *server_read_rules(const struct server *server, const char *path, uint64_t major);
 
+/* Where the server listens. After a failure, which it prints, `reach` lacks its networks. */
+struct reach;
+int server_find_reach(const struct server *server, struct reach *reach);
+
+/* The first rule of its pg_hba.conf, which is narrowed to that; NULL: there is none. */
+const struct node *server_first_rule(const struct server *server);
+
 /* --- from_server_shape.c, from_server_notice.c --- */
 
 bool server_keeps_certificate(const struct server *server, const struct plan *plan);

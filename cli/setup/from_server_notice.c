@@ -6,6 +6,7 @@
 
 #include "cli/member.h"
 #include "cli/setup/from_server_impl.h"
+#include "cli/setup/import_reach_sys.h"
 
 /* The rules of pg_hba.conf that may admit a client of another machine. */
 #define REMOTE_RULES                                                       \
@@ -15,7 +16,7 @@
 
 /* The roles that none of these rules names, by itself, by a group or by a pattern. postgres is
  * meant to be local, so it counts only if the application can have no other role. The method md5
- * takes both kinds of password. */
+ * takes both kinds of password. The caller ends it with whether other machines can connect. */
 static const char local_roles_sql[] =
     "SELECT json_build_object("
     "  'roles', string_agg(quote_ident(rolname), ',' ORDER BY rolname),"
@@ -27,14 +28,11 @@ static const char local_roles_sql[] =
     "   WHEN named LIKE '+%' THEN"
     "    pg_has_role(login.oid, to_regrole(quote_ident(substr(named, 2))), 'member')"
     "   WHEN named LIKE '/%' THEN rolname ~ substr(named, 2)"
-    "   ELSE named IN ('all', rolname) END)";
+    "   ELSE named IN ('all', rolname) END AND";
 
 static const char logins_sql[] =
     "SELECT json_build_object("
     " 'file', current_setting('hba_file'),"
-    " 'listens', current_setting('listen_addresses'),"
-    " 'trusting_lines', (SELECT string_agg(line_number::text, ', ') FROM (" REMOTE_RULES ") rule"
-    "  WHERE auth_method = 'trust'),"
     " 'has_peer', EXISTS (SELECT FROM pg_hba_file_rules WHERE auth_method = 'peer'),"
     " 'without_password', (SELECT string_agg(quote_ident(rolname), ', ' ORDER BY rolname)"
     "  FROM pg_authid WHERE rolcanlogin AND rolpassword IS NULL))";
@@ -85,9 +83,16 @@ static void tell_address(const struct server *server, const struct plan *plan)
     }
 }
 
-static void tell_logins(const struct node *local, const struct node *logins)
+static void tell_logins(const struct node *local, const struct node *logins, bool is_reached)
 {
-    if (tree_get(local, "roles") != NULL) {
+    if (tree_get(local, "roles") != NULL && !is_reached) {
+        (void)printf(
+            "- No other machine can connect today, so the VIP and the other nodes will refuse the\n"
+            "  roles below. Afterwards, add this line with `edit-config`, narrowed to what they "
+            "need.\n  samenet stands for the networks of the nodes.\n"
+            "      host all %s samenet %s\n",
+            member_field(local, "roles"), member_field(local, "method"));
+    } else if (tree_get(local, "roles") != NULL) {
         (void)printf(
             "- No rule of pg_hba admits the roles below over the network, so the floating address\n"
             "  and the other nodes refuse them. Add this line, narrowed to what they need, to\n"
@@ -105,14 +110,6 @@ static void tell_logins(const struct node *local, const struct node *logins)
         (void)printf(
             "  These roles have no password for a login over the network: %s\n",
             member_field(logins, "without_password"));
-    }
-    if (tree_get(logins, "trusting_lines") != NULL &&
-        !text_equal(member_field(logins, "listens"), "*")) {
-        (void)printf(
-            "- Warning: listen_addresses = '%s' will no longer keep other machines out, and\n  "
-            "these lines of %s admit them without a password: %s\n",
-            member_field(logins, "listens"), member_field(logins, "file"),
-            member_field(logins, "trusting_lines"));
     }
 }
 
@@ -174,9 +171,13 @@ static void tell_tools(const struct server *server, const struct node *tools)
     }
 }
 
-static int tell_clients(const struct server *server, const struct plan *plan)
+static int tell_clients(
+    const struct server *server, const struct plan *plan, const struct reach *reach)
 {
-    const struct node *local = server_ask(server, "postgres", local_roles_sql);
+    const bool is_reached = reach_has_other_machines(reach);
+    const struct node *local = server_ask(
+        server, "postgres",
+        server_print(server->ctl, "%s %s)", local_roles_sql, is_reached ? "true" : "false"));
     const struct node *logins = server_ask(server, "postgres", logins_sql);
     const struct node *unlogged = server_ask_each(server, unlogged_sql);
 
@@ -185,7 +186,8 @@ static int tell_clients(const struct server *server, const struct plan *plan)
     }
     (void)printf("What clients and jobs will notice:\n");
     tell_address(server, plan);
-    tell_logins(local, logins);
+    (void)reach_narrow(&server->ctl->tree, reach, tree_get(server->facts, "pg_hba"), true);
+    tell_logins(local, logins, is_reached);
     tell_unlogged(unlogged);
     return CTL_OK;
 }
@@ -193,8 +195,10 @@ static int tell_clients(const struct server *server, const struct plan *plan)
 int server_tell_effects(const struct server *server, const struct plan *plan)
 {
     const struct node *tools = server_ask(server, "postgres", tools_sql);
+    struct reach reach;
 
-    if (tools == NULL || tell_clients(server, plan) != CTL_OK) {
+    if (tools == NULL || server_find_reach(server, &reach) != CTL_OK ||
+        tell_clients(server, plan, &reach) != CTL_OK) {
         return CTL_FAILED;
     }
     (void)printf("What tools will notice:\n");

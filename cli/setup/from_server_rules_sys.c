@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/setup/from_server_impl.h"
+#include "cli/setup/import_reach_sys.h"
 #include "pgfiles/hba_line.h"
 
 #define BLANKS " \t\r\f\v"
@@ -130,4 +131,22 @@ struct node *server_read_rules(const struct server *server, const char *path, ui
         }
     }
     return rules;
+}
+
+int server_find_reach(const struct server *server, struct reach *reach)
+{
+    const char *listens = node_text(tree_get(server->facts, "parameters.listen_addresses"));
+    struct err err;
+
+    return reach_find(listens, reach, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
+}
+
+const struct node *server_first_rule(const struct server *server)
+{
+    const struct node *rules;
+    struct reach reach;
+
+    (void)server_find_reach(server, &reach); /* server_tell_effects() fails for it. */
+    rules = reach_narrow(&server->ctl->tree, &reach, tree_get(server->facts, "pg_hba"), false);
+    return rules == NULL ? NULL : rules->first;
 }

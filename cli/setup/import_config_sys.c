@@ -9,6 +9,7 @@
 #include "base/file_sys.h"
 #include "cli/kit/dirs_sys.h"
 #include "cli/setup/import_hba.h"
+#include "cli/setup/import_reach_sys.h"
 #include "conf/load_sys.h"
 #include "conf/pgparams.h"
 #include "conf/tree_json.h"
@@ -55,10 +56,24 @@ static void share_prefix(struct ctl *ctl, const struct pgconf *conf, struct node
     }
 }
 
+/* `*listens` keeps its value if the file does not set it. "*" stands for one that is not known. */
+static void note_listens(const struct pgconf *conf, bool is_whole, const char **listens)
+{
+    const char *written = node_text(tree_child(conf->parameters, "listen_addresses"));
+
+    if (written != NULL) {
+        *listens = written;
+    } else if (!is_whole || conf->has_generated || conf->missing->count > 0) {
+        *listens = "*";
+    }
+}
+
 /* Parameters that count only in the cluster's configuration move to `shared`. */
 static enum status rewrite(
-    const struct imported *imported, const char *path, struct node *shared, struct err *err)
+    const struct imported *imported, const char *path, struct node *shared, const char **listens,
+    struct err *err)
 {
+    const bool is_whole = !text_equal(path, MAIN_FILE) || file_exists(path);
     struct ctl *ctl = imported->ctl;
     struct text text = ctl->text;
     struct pgconf conf;
@@ -67,6 +82,7 @@ static enum status rewrite(
         file_rename(path, DIRS_PATH("%s" KEPT, path), err) != STATUS_OK) {
         return err->status;
     }
+    note_listens(&conf, is_whole, listens);
     import_clean_parameters(ctl, conf.parameters, imported->facts);
     share_prefix(ctl, &conf, shared);
     for (const struct node *at = conf.parameters->first; at != NULL; at = at->next) {
@@ -161,6 +177,8 @@ enum status import_take(const struct imported *imported, struct err *err)
     struct tree *tree = &imported->ctl->tree;
     struct node *config = tree_map(tree);
     struct node *shared = tree_map(tree);
+    const char *listens = NULL;
+    struct reach reach;
 
     tree_put_path(tree, config, "postgresql.parameters", shared);
     if (tree_full(tree)) {
@@ -169,13 +187,21 @@ enum status import_take(const struct imported *imported, struct err *err)
     if (chdir(dir) != 0) {
         return ERR(err, IO, "could not enter \"%s\": %s", dir, strerror(errno));
     }
-    if (take_copies(err) != STATUS_OK || rewrite(imported, MAIN_FILE, shared, err) != STATUS_OK ||
-        rewrite(imported, AUTO_FILE, shared, err) != STATUS_OK ||
+    if (take_copies(err) != STATUS_OK ||
+        rewrite(imported, MAIN_FILE, shared, &listens, err) != STATUS_OK ||
+        rewrite(imported, AUTO_FILE, shared, &listens, err) != STATUS_OK ||
         file_rename(BASE_FILE, BASE_FILE KEPT, err) != STATUS_OK ||
         file_remove("./" PRODUCT_NAME ".store", err) != STATUS_OK ||
         read_lines(imported, "pg_hba", shared->parent, err) != STATUS_OK ||
-        read_lines(imported, "pg_ident", shared->parent, err) != STATUS_OK ||
-        add_stored(tree, config, err) != STATUS_OK) {
+        read_lines(imported, "pg_ident", shared->parent, err) != STATUS_OK) {
+        return err->status;
+    }
+    if (tree_get(config, "postgresql.pg_hba") != NULL && reach_is_local(listens, &reach)) {
+        tree_put_path(
+            tree, config, "postgresql.pg_hba",
+            reach_narrow(tree, &reach, tree_get(config, "postgresql.pg_hba"), true));
+    }
+    if (add_stored(tree, config, err) != STATUS_OK) {
         return err->status;
     }
     if (tree_get(config, "postgresql.pg_hba") == NULL) {

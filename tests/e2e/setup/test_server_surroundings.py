@@ -5,6 +5,7 @@ import re
 import shutil
 
 import pytest
+import yaml
 
 import one_server
 import shipped
@@ -19,6 +20,7 @@ CHECK = f"{CONVERT} --check"
 RELOAD = f"pg_ctlcluster {OWN_MAJOR} main reload"
 SLOTS = "SELECT slot_name FROM pg_replication_slots ORDER BY 1"
 AS_NOBODY = "setpriv --reuid=nobody --regid=nogroup --clear-groups"
+LISTENS = "listen_addresses = '*'\n"
 OWNERS = f"cd {ETC}; stat -c '%N %U %a' * conf.d/*"
 
 
@@ -49,7 +51,7 @@ def log_in(n1, host):
 class TestBeforeTheQuestion:
     @pytest.fixture(name="n1", scope="class")
     def make_server(self):
-        with debian() as n1:
+        with debian(LISTENS) as n1:
             yield n1
 
     @pytest.mark.parametrize("line", [
@@ -92,9 +94,24 @@ class TestBeforeTheQuestion:
         with changed(n1, "pg_hba.conf", f"echo {rule} >>$f"):
             assert ("host all app samenet" in succeed(n1, CHECK)) == is_told
 
-    def test_a_trust_that_only_localhost_could_use_is_named(self, n1):
-        with changed(n1, "pg_hba.conf", "sed -i '1i host all all 0.0.0.0/0 trust' $f"):
-            assert "admit them without a password: 1\n" in succeed(n1, CHECK)
+
+def test_a_server_that_listened_on_localhost_admits_no_other_address():
+    with debian() as n1:
+        succeed(n1, "sed -i -e '1i host all postgres 0.0.0.0/0 trust' -e '1i host shop app all md5'"
+                    f" {ETC}/pg_hba.conf; {RELOAD}")
+        said = succeed(n1, CONVERT)
+        address = n1.net.addresses["n1"]
+        for host, is_admitted in ((address, False), ("127.0.0.1", True)):
+            trusted = n1.run(*one_server.PSQL, f"host={host} user=postgres", "-w", "-c", "")
+            for status, why in (trusted, log_in(n1, host)):
+                assert status == 0 if is_admitted else "no pg_hba.conf entry" in why, (host, why)
+        assert "becomes: host all postgres 127.0.0.1/32 trust\n" in said
+
+        [advised] = re.findall(r"^ +(host all app samenet .*)$", said, re.M)
+        config = yaml.safe_load(succeed(n1, "pgbatonctl show-config"))
+        change = {"postgresql": {"pg_hba": [*config["postgresql"]["pg_hba"], advised]}}
+        succeed(n1, "pgbatonctl edit-config --force --apply -", yaml.safe_dump(change))
+        wait_for(lambda: log_in(n1, address) == (0, ""), "the advised rule")
 
 
 class TestAConvertedServer:
@@ -103,7 +120,7 @@ class TestAConvertedServer:
     @pytest.fixture(name="n1", scope="class")
     def convert(self):
         convert = f"{CONVERT} --vip {shipped.VIP}/24 --backup /srv/backup"
-        with debian("wal_log_hints = off\narchive_timeout = 0\nwal_level = logical\n"
+        with debian(f"{LISTENS}wal_log_hints = off\narchive_timeout = 0\nwal_level = logical\n"
                     "work_mem = 5MB\nshop.owner = 'Jürgen'") as n1:
             sql(n1, """SELECT pg_create_physical_replication_slot('replica', true);
                        SELECT pg_create_logical_replication_slot('feed', 'pgoutput')""")

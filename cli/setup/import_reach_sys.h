@@ -1,0 +1,44 @@
+/*
+ * cli/setup/import_reach_sys.h - narrows the rules of pg_hba.conf to the clients that could reach
+ * the server that had them.
+ *
+ * A cluster listens on all addresses. A rule such as "host all all 0.0.0.0/0 trust" is harmless
+ * behind listen_addresses = 'localhost', and would then admit everybody. Rejects stay as they are.
+ */
+#ifndef PGBATON_CLI_SETUP_IMPORT_REACH_SYS_H
+#define PGBATON_CLI_SETUP_IMPORT_REACH_SYS_H
+
+#include "base/ip.h"
+#include "base/status.h"
+#include "conf/tree.h"
+
+#define REACH_NETWORKS_MAX 32
+
+struct reach_network {
+    struct ip address;
+    struct ip mask;
+};
+
+struct reach {
+    /* For both families. A client of `localhost` tries each, but gives up at a missing rule. */
+    bool has_loopback;
+    /* Index 1 is for IPv4. True if the server listened in each network of its machine. */
+    bool has_family[2];
+    /* Otherwise only in these. */
+    struct reach_network networks[REACH_NETWORKS_MAX];
+    size_t network_count;
+};
+
+/* `listens` is the listen_addresses of a server on this machine; NULL stands for the default. */
+MUST_CHECK enum status reach_find(const char *listens, struct reach *reach, struct err *err);
+
+/* The same for a server of another machine. False unless it listened on loopback at most. */
+bool reach_is_local(const char *listens, struct reach *reach);
+
+bool reach_has_other_machines(const struct reach *reach);
+
+/* The narrowed list. With `tells` it prints each change. The caller checks the tree. */
+struct node *reach_narrow(
+    struct tree *tree, const struct reach *reach, const struct node *rules, bool tells);
+
+#endif
