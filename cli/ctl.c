@@ -8,7 +8,6 @@
 #include "base/assert.h"
 #include "base/name.h"
 #include "base/url.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/place_sys.h"
 #include "cli/member.h"
 #include "cli/output/visible.h"
@@ -347,7 +346,6 @@ enum status ctl_cluster(struct ctl *ctl, const char *name, struct node **cluster
     }
     ctl->scope = scope;
     learn_nodes(ctl, *cluster);
-    edited_hba_note(*cluster);
     return STATUS_OK;
 }
 

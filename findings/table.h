@@ -822,16 +822,20 @@ ROW(POOLER_RULE_REJECTS, POOLER, NOTE, 0,
     "for clients that need PgBouncer, put a line with plain names, a network in numbers and "
     "scram-sha-256 above it")
 
-/* These come first, because the remedies of the next topic write that file anew. */
+/* These come first, because they explain findings of the next topic. */
 TOPIC(BY_HAND, "Edits of a generated pg_hba.conf")
 ROW(HBA_EDITED, BY_HAND, NOTE, 0,
-    "its pg_hba.conf was edited by hand, and the next change of settings or of the primary undoes "
-    "that",
-    CTL("edit-config --take {member}:pg_hba") " makes its rules the cluster's")
+    "its pg_hba.conf was edited by hand, and on this node the edit overrides postgresql.pg_hba",
+    CTL("edit-config --take {member}:pg_hba") " makes its rules the cluster's; to discard the "
+    "edit, delete the file and run " CTL("reload {member}"))
 ROW(OWN_HBA_EDITED, BY_HAND, NOTE, 0,
-    "its pg_hba.conf was edited by hand, and the next change of settings or of the primary undoes "
-    "that",
-    "make the same change in postgresql.pg_hba of its settings file, or in the list for its role")
+    "its pg_hba.conf was edited by hand, and on this node the edit overrides postgresql.pg_hba",
+    "make the same change in postgresql.pg_hba of its settings file, or in the list for its role; "
+    "to discard the edit, delete pg_hba.conf and run " CTL("reload {member}"))
+ROW(HBA_EDIT_SET_ASIDE, BY_HAND, WARNING, 0,
+    "an edit of its pg_hba.conf could not be used, so only its valid reject lines are in force",
+    "restore or delete the lines that begin with \"# Set aside\", correct the mistake, and run "
+    CTL("reload {member}"))
 
 TOPIC(PEERS, "What the other nodes see, and how the nodes differ")
 ROW(PORT_CLOSED, PEERS, WARNING, OUTAGE,

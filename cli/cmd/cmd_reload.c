@@ -4,7 +4,6 @@
 #include "base/name.h"
 #include "base/words.h"
 #include "cli/cmd.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/member.h"
 #include "cli/select.h"
 
@@ -89,9 +88,6 @@ int cmd_reload(struct ctl *ctl, int argc, char **argv)
     status = select_show_cluster(ctl, &arguments, &cluster);
     if (status == CTL_OK) {
         status = select_members(cluster, arguments.words, arguments.count, role, &selection);
-    }
-    if (status == CTL_OK) {
-        edited_hba_warn_of(ctl, &selection);
     }
     status = status != CTL_OK ? status : select_confirm("reload", &selection, force);
     if (status != CTL_OK) {

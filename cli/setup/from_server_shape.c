@@ -113,7 +113,7 @@ static struct node *make_hba(const struct server *server, const struct plan *pla
             admit_our_roles(ctl, rules, plan, hba_address(plan->nodes[i].address, address));
         }
     }
-    SERVER_EACH (server->facts, "pg_hba") {
+    for (const struct node *at = server_first_rule(server); at != NULL; at = at->next) {
         const char *rule = at->text + strspn(at->text, " \t");
 
         if (gets_tls) {

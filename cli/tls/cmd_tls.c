@@ -11,7 +11,6 @@
 
 #include "base/authority_gnutls.h"
 #include "cli/cmd.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/meet/meeting.h"
@@ -284,7 +283,6 @@ static int look_around(void *argument)
     if (check_settings(enabling, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    edited_hba_warn_here(enabling->ctl);
     return CTL_OK;
 }
 

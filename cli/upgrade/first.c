@@ -5,7 +5,6 @@
 
 #include "base/clock_sys.h"
 #include "base/name.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/member.h"
@@ -130,7 +129,6 @@ static int confirm(void *argument)
                                ? "What was written since the upgrade will be lost. Go back?"
                                : "Nobody can write for a short time. Go on?";
 
-    edited_hba_warn_all(job->ctl);
     return job->force || prompt_confirm(question) ? CTL_OK : CTL_FAILED;
 }
 

@@ -7,6 +7,7 @@
  */
 #include "pgctl/local/action/failed_uv.h"
 
+#include <string.h>
 #include <sys/wait.h>
 
 #include "base/act.h"
@@ -20,6 +21,7 @@
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/service/check_uv.h"
+#include "pgctl/local/service/hba_uv.h"
 
 /* What is done with postgresql.auto.conf after a start that failed, see failed_uv.c. */
 enum auto_step {
@@ -148,6 +150,14 @@ static enum auto_step choose_auto_step(struct local *local, const char *why)
                : AUTO_STAYS;
 }
 
+/* Without a log that the daemon can read, only a repeated failure raises the suspicion. */
+static bool may_blame_hba(const struct local *local, const char *why)
+{
+    return ended_by_itself(local) &&
+           (strstr(why, "pg_hba.conf") != NULL ||
+            (local->failed_start->has_failed && text_equal(why, LOCAL_SEE_LOG)));
+}
+
 static void after_traces(struct local *local, struct job *job)
 {
     struct read_traces_args *done = job_args(job, sizeof *done);
@@ -164,6 +174,9 @@ static void after_traces(struct local *local, struct job *job)
     args->is_disk_full = done->full != NULL;
     if (args->is_disk_full && text_equal(args->why, LOCAL_SEE_LOG)) {
         text_print(args->why, sizeof args->why, "the disk of %s is full", done->full);
+    }
+    if (may_blame_hba(local, args->why)) {
+        hba_suspect_edit(local);
     }
     if (args->is_disk_full && !local->failed_start->auto_is_old) {
         args->auto_step = AUTO_STAYS;

@@ -554,6 +554,7 @@ static void write_files(struct local *local)
     job = local_conf_job(local, job_next_step);
     job->work = work_write;
     args = job_args(job, sizeof *args);
+    job->settings.hba_edit = NULL; /* The edits in a backup are those of another cluster. */
     args->may_be_restored = local->conf->bootstrap.custom != NULL && job->settings.own_hba;
     if (local->conf->bootstrap.pg_hba != NULL) {
         job->memory = hba_heir_new(local->conf);

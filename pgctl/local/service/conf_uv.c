@@ -24,13 +24,13 @@
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_self_signed_sys.h"
-#include "pgctl/datadir/hba_edits_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
+#include "pgctl/local/service/hba_uv.h"
 #include "pgctl/local/service/hosts_uv.h"
 #include "pgctl/local/service/passwords_uv.h"
 #include "pgctl/os/proc_sys.h"
@@ -1165,12 +1165,7 @@ static void note_hba(struct local *local, const struct job *job)
 {
     local->conf_files->has_generated_hba = job->settings.hba != NULL;
     local->conf_files->hba_source = job->hba_source;
-    if (job->hba_edit.is_found) {
-        act_log(
-            "settings",
-            "pg_hba.conf had other rules than the settings, and was written anew; %s keeps them",
-            job->hba_edit.copy);
-    }
+    hba_note_job(local, job);
 }
 
 static void note_written(struct local *local, struct job *job)
@@ -1210,9 +1205,8 @@ struct job *local_conf_job(struct local *local, job_next *next)
     note_slot_lines(local, pgparams);
     find_program_fault(local, pgparams);
     job->written = note_written;
-    job->settings.hba_edit = &job->hba_edit;
+    hba_prepare_job(local, job);
     job->hba_source = sum_clusters_hba(local);
-    text_copy_cut(job->hba_edit.dir, sizeof job->hba_edit.dir, local->conf->raft.data_dir);
     job->settings.custom_conf = local->pg.custom_conf;
     begin(&text, CONF_BYTES);
     add_conf(local, pgparams, &text);
