@@ -273,31 +273,25 @@ void edit_tell_altered(const struct node *patch, const struct node *cluster, str
 void edit_tell_edited_hba(const struct node *cluster, struct text *out)
 {
     for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
-        if (told_has(cluster, at, FINDING_HBA_EDITED) ||
-            told_has(cluster, at, FINDING_OWN_HBA_EDITED)) {
-            text_addf(
-                out,
-                "The edited pg_hba.conf of %s will be written anew from the settings. A copy stays "
-                "in its raft.data_dir\n",
-                member_field(at, "name"));
-        }
-    }
-}
-
-enum status edit_refuse_edited_hba(const struct node *cluster, const char *only, struct err *err)
-{
-    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
         const char *name = member_field(at, "name");
+        const bool can_be_taken = told_has(cluster, at, FINDING_HBA_EDITED);
 
-        if ((only == NULL || text_equal(name, only)) && told_has(cluster, at, FINDING_HBA_EDITED)) {
-            return ERR(
-                err, REFUSED,
-                "this would undo an edit of pg_hba.conf on %s. First keep its rules with `" CTL_NAME
-                " edit-config --take %s:pg_hba`, or drop them with `" CTL_NAME " reload %s`",
-                name, name, name);
+        if (!can_be_taken && !told_has(cluster, at, FINDING_OWN_HBA_EDITED) &&
+            !told_has(cluster, at, FINDING_HBA_EDIT_SET_ASIDE)) {
+            continue;
         }
+        text_addf(
+            out,
+            "Warning: pg_hba.conf of %s was edited by hand. The edit stays, and can override "
+            "postgresql.pg_hba there.\n",
+            name);
+        if (can_be_taken) {
+            text_addf(
+                out, "To make it the cluster's, run `" CTL_NAME " edit-config --take %s:pg_hba`.\n",
+                name);
+        }
+        text_addf(out, "To discard it, delete that file and run `" CTL_NAME " reload %s`.\n", name);
     }
-    return STATUS_OK;
 }
 
 static struct conf_backup find_problems(

@@ -49,13 +49,9 @@ bool edit_is_altered(const struct node *member, const char *name);
 /* Adds a line for each parameter of `patch` that ALTER SYSTEM overrides on a member. */
 void edit_tell_altered(const struct node *patch, const struct node *cluster, struct text *out);
 
-/* Adds a line for each member whose edited pg_hba.conf any change replaces. */
-void edit_tell_edited_hba(const struct node *cluster, struct text *out);
-
-/* REFUSED if a member has such an edit that --take can keep. `only` is its name, or NULL for any.
+/* Adds a warning for each member whose pg_hba.conf is edited, and how to take or discard the edit.
  */
-MUST_CHECK enum status edit_refuse_edited_hba(
-    const struct node *cluster, const char *only, struct err *err);
+void edit_tell_edited_hba(const struct node *cluster, struct text *out);
 
 /* Adds a line for each warning that is new in `wanted`, such as of a value that is too low. */
 void edit_tell_warnings(

@@ -299,6 +299,13 @@ bool hba_rule_is_for_tcp(const struct hba_rule *rule)
     return rule->type != HBA_TYPE_NONE && rule->type != HBA_TYPE_LOCAL;
 }
 
+bool hba_method_is_plain(const struct hba_rule *rule)
+{
+    return rule->options.length == 0 &&
+           (hba_is(rule->method, "scram-sha-256") || hba_is(rule->method, "md5") ||
+            hba_is(rule->method, "password") || hba_is(rule->method, "trust"));
+}
+
 bool hba_rule_rejects(const struct hba_rule *rule)
 {
     return hba_is(rule->method, "reject");

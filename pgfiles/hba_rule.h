@@ -95,6 +95,9 @@ bool hba_rule_is_for_tcp(const struct hba_rule *rule);
 
 bool hba_rule_rejects(const struct hba_rule *rule);
 
+/* True if the right password is all that a login needs, or not even that. */
+bool hba_method_is_plain(const struct hba_rule *rule);
+
 /* Takes one field or two: "10.0.0.0/24", or "10.0.0.0 255.255.255.0". */
 enum hba_fault hba_take_address(struct hba_span *rest, struct hba_address *address);
 

@@ -9,7 +9,6 @@
 #include "cli/act/restart.h"
 #include "cli/act/switchover.h"
 #include "cli/each.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
@@ -201,9 +200,7 @@ static void warn_of_stop(
 }
 
 /* In the order in which users know the questions. The selection may be empty afterwards. */
-static int prepare(
-    struct ctl *ctl, struct restart *restart, const struct node *cluster,
-    struct selection *selection)
+static int prepare(struct restart *restart, const struct node *cluster, struct selection *selection)
 {
     int status = check_options(restart);
     bool paused = false;
@@ -221,11 +218,6 @@ static int prepare(
     }
     warn_of_operation(cluster, selection);
     warn_of_stop(restart, cluster, selection);
-    if (restart->switches_over) {
-        edited_hba_warn_all(ctl);
-    } else {
-        edited_hba_warn_of(ctl, selection);
-    }
     status = confirm(restart, selection);
     status = status != CTL_OK ? status : ask_version(restart);
     if (status == CTL_OK && restart->scheduled_at[0] != '\0' &&
@@ -438,7 +430,7 @@ int restart_run(struct ctl *ctl, struct select_arguments arguments, struct resta
         status =
             select_members(cluster, arguments.words, arguments.count, restart->role, &selection);
     }
-    status = status != CTL_OK ? status : prepare(ctl, restart, cluster, &selection);
+    status = status != CTL_OK ? status : prepare(restart, cluster, &selection);
     return status != CTL_OK || selection.count == 0
                ? status
                : send_restart(ctl, restart, cluster, &selection);

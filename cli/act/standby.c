@@ -8,7 +8,6 @@
 
 #include "base/name.h"
 #include "cli/act/standby.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/node_sys.h"
@@ -270,7 +269,6 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
         (void)printf(
             "Warning: %s: %s\n", member_field(leader, "name"), member_field(leader, "problem"));
     }
-    edited_hba_warn_all(ctl);
     warn_of_slots(leader, change);
     if (!change->demotes) {
         warn_of_network(ctl, cluster);

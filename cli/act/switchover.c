@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "cli/act/switchover.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/era.h"
 #include "cli/kit/cluster.h"
 #include "cli/member.h"
@@ -373,9 +372,6 @@ static int prepare(struct ctl *ctl, struct switchover *change, const struct node
     status = change->site != NULL ? check_site(change, cluster) : CTL_OK;
     status = status != CTL_OK || !change->planned ? status : ask_leader(change, leader);
     status = status != CTL_OK ? status : ask_candidate(change, cluster);
-    if (status == CTL_OK) {
-        edited_hba_warn_all(ctl);
-    }
     if (status == CTL_OK && change->without_quorum) {
         tell_who_is_ahead(change, cluster);
         return era_is_meant(ctl, cluster, change->candidate, &change->options) ? CTL_OK

@@ -115,12 +115,15 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
         this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||
         ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK ||
         ctl_get(ctl, "/config", &job.config, job.etag, &err) != STATUS_OK ||
-        edit_refuse_edited_hba(cluster, NULL, &err) != STATUS_OK ||
         cluster_check_free(job.config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     if (job.node.file.conf.witness) {
         return ctl_error("this node is a witness; run the command on one with a PostgreSQL");
+    }
+    edit_tell_edited_hba(cluster, &ctl->text);
+    if (ctl_print(ctl) != CTL_OK) {
+        return CTL_FAILED;
     }
     this_node_apply(&job.node, job.config);
     return admit(ctl, &job);

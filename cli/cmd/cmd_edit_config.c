@@ -341,8 +341,8 @@ static void tell_effects(
     edit_tell_overruled(difference, ctl->settings.postgresql, &ctl->text);
     if (change->taken.count == 0) {
         edit_tell_altered(difference, edited->cluster, &ctl->text);
+        edit_tell_edited_hba(edited->cluster, &ctl->text);
     }
-    edit_tell_edited_hba(edited->cluster, &ctl->text);
     pooling_tell_hba_effects(edited->config, wanted, ctl->settings.postgresql, &ctl->text);
     edit_tell_warnings(&ctl->tree, edited->config, wanted, &ctl->text);
 }

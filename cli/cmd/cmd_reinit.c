@@ -4,7 +4,6 @@
 #include "base/clock_sys.h"
 #include "base/time.h"
 #include "cli/cmd.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
@@ -322,9 +321,6 @@ int cmd_reinit(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         status =
             select_for_reinit(cluster, arguments.words, arguments.count, reinit.force, &selection);
-    }
-    if (status == CTL_OK) {
-        edited_hba_warn_of(ctl, &selection);
     }
     status = status != CTL_OK ? status : select_confirm("reinitialize", &selection, reinit.force);
     return status != CTL_OK ? status : reinit_selected(ctl, &selection, &reinit);

@@ -13,7 +13,6 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "cli/cmd.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/digest_gnutls.h"
 #include "cli/kit/run_sys.h"
@@ -220,6 +219,5 @@ int cmd_restart_daemon(struct ctl *ctl, int argc, char **argv)
     if (check_service(service) != CTL_OK || check_settings(ctl->settings.path) != CTL_OK) {
         return CTL_FAILED;
     }
-    edited_hba_warn_here(ctl);
     return replace(service);
 }

@@ -149,8 +149,8 @@ static int read_rules(const struct take *take, struct node *config)
     if (!told_has(take->cluster, take->source, FINDING_HBA_EDITED)) {
         return ctl_error(
             "%s reports no edit of the cluster's pg_hba.conf; `" CTL_NAME
-            " check` shows hba_edited a few seconds after one. If the file has been written anew, "
-            "`" CTL_NAME " why --all` names the copy",
+            " check` shows hba_edited a few seconds after one. If it shows hba_edit_set_aside, "
+            "resolve that first",
             name);
     }
     if (ask(take->ctl, take->source, error_query, &text) != CTL_OK) {
@@ -332,8 +332,6 @@ int take_read(
     struct node *config)
 {
     struct take take = {.ctl = ctl, .cluster = cluster};
-    bool takes_rules = false;
-    struct err err;
     int status = CTL_OK;
 
     for (size_t i = 0; status == CTL_OK && i < words->count; i++) {
@@ -345,11 +343,6 @@ int take_read(
         }
         status =
             text_equal(take.name, HBA) ? read_rules(&take, config) : read_parameter(&take, config);
-        takes_rules |= text_equal(take.name, HBA);
-    }
-    if (status == CTL_OK && words->count > 0 && !takes_rules &&
-        edit_refuse_edited_hba(cluster, NULL, &err) != STATUS_OK) {
-        return ctl_fail(&err);
     }
     return status;
 }

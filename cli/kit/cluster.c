@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/name.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/member.h"
 
@@ -82,7 +81,6 @@ enum status cluster_patch(
 {
     const struct ctl_request request = cluster_patch_request(patch, etag);
 
-    edited_hba_warn_all(ctl);
     return send_request(ctl, NULL, &request, code, err);
 }
 

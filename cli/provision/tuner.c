@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/run_sys.h"
 #include "cli/kit/server_sys.h"
@@ -258,9 +257,6 @@ int tuner_apply(struct ctl *ctl, const struct survey *survey, bool force)
     }
     if (ctl_print(ctl) != CTL_OK) {
         return CTL_FAILED;
-    }
-    if (changes) {
-        edited_hba_warn_all(ctl);
     }
     if (changes && !force && !prompt_confirm("Apply these values?")) {
         return CTL_FAILED;

@@ -6,7 +6,6 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/act/switchover.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/worker_sys.h"
@@ -160,7 +159,6 @@ static int confirm(void *job)
     const char *question =
         is_undo(restore) ? "Undo the restore?" : "Take the whole cluster back to that time?";
 
-    edited_hba_warn_all(restore->ctl);
     if (!restore->force && !prompt_confirm(question)) {
         return CTL_FAILED;
     }

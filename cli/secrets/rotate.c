@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "base/name.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/member.h"
@@ -135,7 +134,6 @@ static int look(void *argument)
         store_check(&rotation->secrets, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    edited_hba_warn_all(rotation->secrets.ctl);
     if (!has_roles(rotation)) {
         return CTL_OK;
     }

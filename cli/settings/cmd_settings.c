@@ -12,7 +12,6 @@
 #include "base/name.h"
 #include "cli/cmd.h"
 #include "cli/edit.h"
-#include "cli/edited_hba_sys.h"
 #include "cli/kit/await.h"
 #include "cli/kit/operation_sys.h"
 #include "cli/kit/place_sys.h"
@@ -306,20 +305,6 @@ static enum status foresee_right(struct change *change, struct err *err)
     return STATUS_OK;
 }
 
-/* The change may be the one that repairs the API, so a daemon that does not answer bars nothing. */
-static enum status spare_edited_hba(const struct change *change, struct err *err)
-{
-    struct ctl *ctl = change->ctl;
-    struct node *cluster = NULL;
-    struct err silent;
-
-    if (change->daemon.pid == 0 ||
-        ctl_get_at(ctl, ctl->settings.own_url, "/cluster", &cluster, NULL, &silent) != STATUS_OK) {
-        return STATUS_OK;
-    }
-    return edit_refuse_edited_hba(cluster, change->wanted.conf.name, err);
-}
-
 static int look(void *argument)
 {
     static struct problems known;
@@ -338,7 +323,7 @@ static int look(void *argument)
     if (edit(change, &err) != STATUS_OK || validate(change, &known, &err) != STATUS_OK ||
         effects_foresee(daemon, &old.conf, &change->wanted.conf, &change->effects, &err) !=
             STATUS_OK ||
-        spare_edited_hba(change, &err) != STATUS_OK || foresee_right(change, &err) != STATUS_OK ||
+        foresee_right(change, &err) != STATUS_OK ||
         (change->check &&
          trial_foresee(daemon, &old.conf, &change->wanted.conf, &err) != STATUS_OK)) {
         status = ctl_fail(&err);
@@ -346,9 +331,6 @@ static int look(void *argument)
         (void)printf("The file says so already.\n");
     } else if (change->check) {
         (void)printf("The change is valid. Nothing was changed.\n");
-    }
-    if (status == CTL_OK && daemon->pid != 0) {
-        edited_hba_warn_here(change->ctl); /* The edit may be too new for the refusal above. */
     }
     conf_unload(&old);
     return status;

@@ -864,8 +864,10 @@ static enum status write_access(
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
+/* `merged_hba` is NULL, or takes the place of settings->hba. */
 static enum status write_all(
-    const struct files *files, const struct files_settings *settings, struct err *err)
+    const struct files *files, const struct files_settings *settings, const char *merged_hba,
+    struct err *err)
 {
     enum status status = STATUS_OK;
     struct names names;
@@ -883,8 +885,16 @@ static enum status write_all(
     if (status == STATUS_OK) {
         status = write_auto_conf(files, settings->closed, err);
     }
-    if (status == STATUS_OK && (settings->hba != NULL || settings->own_hba)) {
+    if (status == STATUS_OK && merged_hba != NULL) {
+        status = write_in(files->config_dir, "pg_hba.conf", merged_hba, err);
+    } else if (status == STATUS_OK && (settings->hba != NULL || settings->own_hba)) {
         status = write_access(files, "pg_hba.conf", HBA_BASE, settings->hba, err);
+    }
+    /* A clone may take this copy, so it has the edits of the present, not those of the last start.
+     */
+    if (status == STATUS_OK && settings->hba != NULL) {
+        status =
+            copy_in(files->config_dir, "pg_hba.conf", files->data_dir, "pg_hba.conf.backup", err);
     }
     if (status == STATUS_OK && (settings->ident != NULL || settings->own_ident)) {
         status = write_access(files, "pg_ident.conf", IDENT_BASE, settings->ident, err);
@@ -914,22 +924,26 @@ enum status files_write_dynamic_copy(const struct files *files, const char *json
     return status;
 }
 
-/* A copy that fails must not hold up a failover. */
-static void keep_edited_hba(const struct files *files, const struct files_settings *settings)
+/* The result is for free(). A failure here must not hold up a failover. */
+static char *merge_edited_hba(const struct files *files, const struct files_settings *settings)
 {
+    char *merged = NULL;
     struct err err;
 
     if (settings->hba != NULL && settings->hba_edit != NULL &&
-        hba_edits_keep(files, settings->hba, settings->hba_edit, &err) != STATUS_OK) {
-        log_error("pg_hba.conf is written anew without a copy of the old one: %s", err.text);
-        settings->hba_edit->is_found = false;
+        hba_edits_merge(files, settings->hba, settings->hba_edit, &merged, &err) != STATUS_OK) {
+        log_error(
+            "could not keep %s of pg_hba.conf: %s", merged == NULL ? "the edits" : "a copy",
+            err.text);
     }
+    return merged;
 }
 
 enum status files_write_settings(
     const struct files *files, const struct files_settings *settings, struct err *err)
 {
     enum status status = STATUS_OK;
+    char *merged_hba;
 
     if (settings->passfile != NULL) {
         status = files_write_passfile(files, settings->passfile, err);
@@ -937,19 +951,20 @@ enum status files_write_settings(
     if (status != STATUS_OK) {
         return status;
     }
-    keep_edited_hba(files, settings);
+    merged_hba = merge_edited_hba(files, settings);
     files_act_begin(files);
     status = make_config_dir(files, err);
     if (status == STATUS_OK) {
         status = files_open_to_group(files, err);
     }
     if (status == STATUS_OK) {
-        status = write_all(files, settings, err);
+        status = write_all(files, settings, merged_hba, err);
     }
     if (status == STATUS_FULL && files_use_reserve(files)) {
-        status = write_all(files, settings, err);
+        status = write_all(files, settings, merged_hba, err);
     }
     files_act_end(files);
+    free(merged_hba);
     return status;
 }
 
@@ -1095,17 +1110,6 @@ static enum status read_hba(const struct files *files, char **text, struct err *
     return *text != NULL ? STATUS_OK : ERR(err, FULL, "out of memory for pg_hba.conf");
 }
 
-/* The version of the data decides whether a backslash continues a line. */
-static uint32_t read_major(const struct files *files)
-{
-    uint32_t major;
-
-    files_act_begin(files);
-    major = files_read_version(files);
-    files_act_end(files);
-    return major != 0 ? major : HBA_MAJOR_UNKNOWN;
-}
-
 static enum status write_inherited_hba(
     const struct files *files, const struct hba_heir *heir, const char *source, struct err *err)
 {
@@ -1117,7 +1121,7 @@ static enum status write_inherited_hba(
         return ERR(err, FULL, "out of memory for pg_hba.conf");
     }
     text_init(&text, joined, CONF_LIMIT_BYTES);
-    hba_inherit(heir, source, read_major(files), &text);
+    hba_inherit(heir, source, hba_read_major(files), &text);
     if (text_overflowed(&text)) {
         free(joined);
         return ERR(
@@ -1162,7 +1166,7 @@ enum status files_extend_restored_hba(
     if (status != STATUS_OK) {
         return status;
     }
-    if (hba_has_reject(source, read_major(files))) {
+    if (hba_has_reject(source, hba_read_major(files))) {
         status = write_inherited_hba(files, heir, source, err);
     } else {
         status = files_prepend_hba(files, heir->lines, err);

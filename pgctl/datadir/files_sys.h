@@ -163,7 +163,7 @@ struct files_settings {
     char *ident;
     bool own_hba; /* If `hba` is NULL, the user's own lines come back. */
     bool own_ident;
-    struct hba_edit *hba_edit; /* Borrowed; see hba_edits_keep(). NULL: no copy is kept. */
+    struct hba_edit *hba_edit; /* Borrowed; see hba_edits_merge(). NULL: edits are lost. */
     char *passfile;
     const char *custom_conf; /* Included instead of the base file; NULL: none. */
     bool keep_signal;        /* Leave standby.signal as it is. */

@@ -100,8 +100,7 @@ uint64_t hba_names_fingerprint(const struct node *lines)
     return sum;
 }
 
-/* It changes `old`. */
-static void renew_lines(char *old, struct text *out)
+void hba_names_renew(char *old, struct text *out)
 {
     for (char *line = old, *next; *line != '\0'; line = next) {
         char *end = &line[strcspn(line, "\n")];
@@ -125,7 +124,7 @@ static enum status write_renewed(
 
     ASSERT(made != NULL);
     text_init(&text, made, FILE_BYTES);
-    renew_lines(old, &text); /* A look-up that begins here must not act as PostgreSQL's user. */
+    hba_names_renew(old, &text);
     files_act_begin(files);
     status = text_overflowed(&text)
                  ? ERR(err, FULL, "file \"%s\" would become too long", path)

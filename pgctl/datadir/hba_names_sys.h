@@ -23,6 +23,10 @@ void hba_names_add_lines(const struct node *lines, struct text *out);
  * be NULL. */
 uint64_t hba_names_fingerprint(const struct node *lines);
 
+/* Adds the lines of `old`, which it changes, as they are to be written now. It may begin a look-up,
+ * so the caller must not act as PostgreSQL's user. */
+void hba_names_renew(char *old, struct text *out);
+
 /* Brings the names and addresses in pg_hba.conf up to date, and changes nothing else in it. It does
  * not touch a file that the daemon has not generated. */
 MUST_CHECK enum status hba_names_renew_file(const struct files *files, struct err *err);

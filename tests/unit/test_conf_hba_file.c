@@ -11,7 +11,7 @@
 /* The daemon wrote LOCAL and HOST. Now these texts stand around its checksum. */
 static enum hba_file_state judge(const char *above, const char *below)
 {
-    char written[256];
+    char written[512];
     char now[1024];
     struct text text;
 

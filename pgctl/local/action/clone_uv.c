@@ -215,12 +215,25 @@ static bool gets_own_hba_back(const struct files *files)
     return text_equal(files->config_dir, files->data_dir) && files_own_has(files, "pg_hba.conf");
 }
 
+/* Call it before the copies of the source replace missing files. */
+static bool gets_sources_hba(const struct files *files)
+{
+    char path[FILES_PATH_SIZE + 16];
+
+    text_print(path, sizeof path, "%s/pg_hba.conf", files->config_dir);
+    return text_equal(files->config_dir, files->data_dir) || !file_exists(path);
+}
+
 static enum status work_finish(struct job *job, struct err *err)
 {
     struct finish_args *args = job_args(job, sizeof *args);
     const struct pg_record archive = job->record;
+    struct files_settings first = job->settings;
     enum status status = files_check_mount(&job->files, job->mount_id, err);
 
+    if (args->is_foreign && gets_sources_hba(&job->files)) {
+        first.hba_edit = NULL; /* The edits of another cluster must admit nobody here. */
+    }
     if (status == STATUS_OK) {
         status = files_settle(&job->files, err);
     }
@@ -255,7 +268,7 @@ static enum status work_finish(struct job *job, struct err *err)
         status = files_clean_copied(&job->files, err);
     }
     if (status == STATUS_OK) {
-        status = files_write_settings(&job->files, &job->settings, err);
+        status = files_write_settings(&job->files, &first, err);
     }
     if (status == STATUS_OK) {
         status = files_write_record(&job->files, &job->record, err);

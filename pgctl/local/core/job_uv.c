@@ -48,6 +48,8 @@ static void job_free(struct job *job)
     free(job->settings.hba);
     free(job->settings.ident);
     free(job->settings.passfile);
+    free(job->hba_edit.logins);
+    free(job->hba_edit.written);
     free(job->text);
     free(job->memory);
     free(job->args);

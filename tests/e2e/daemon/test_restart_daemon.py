@@ -11,7 +11,6 @@ import signal
 import subprocess
 
 import pytest
-import yaml
 
 from lab import BUILD, ROOT, BareLab
 
@@ -37,7 +36,6 @@ EnvironmentFiles=variables (ignore_errors=no)
 """
 KILL = "kill --kill-who=main --signal=KILL pgbaton\n"
 ASK = KILL.replace("KILL", "USR2")
-CHECKSUM = "# By this checksum pgbaton notices edited rules: 00000000\n"
 
 # The note as release 0.5.0 makes it. An upgrade would kill the daemon if ours were another one.
 OLD_NOTE = r"""
@@ -96,21 +94,6 @@ def test_the_daemon_is_killed_only_if_it_cannot_replace_itself(tmp_path, service
     assert (result.returncode, result.stdout) == (0, "A new daemon runs on this node.\n"), result
     assert (tmp_path / "killed").read_text() == signals
     assert ("warnings" in result.stderr) == (KILL in signals)
-
-
-@pytest.mark.parametrize("is_generated", [True, False])
-def test_an_edit_of_pg_hba_conf_is_named_without_the_api(tmp_path, is_generated):
-    sample = (ROOT / "conf/n1.yaml").read_text()
-    settings = yaml.safe_load(sample.replace("change-me", "9f2c7d1e8b6a4035"))
-    settings["postgresql"]["data_dir"] = str(tmp_path)
-    settings["postgresql"].pop("pg_hba", None)
-    (tmp_path / "other.yaml").write_text(yaml.safe_dump(settings))
-    (tmp_path / "patroni.dynamic.json").write_text(
-        '{"postgresql": {"pg_hba": ["local all all peer"]}}' if is_generated else "{}")
-    (tmp_path / "pg_hba.conf").write_text(f"local all all peer\n{CHECKSUM}local all bob trust\n")
-    result = restart_daemon(tmp_path, before="cat other.yaml >pgbaton.yaml")
-    assert (result.returncode, result.stdout) == (0, "A new daemon runs on this node.\n"), result
-    assert ("the edited pg_hba.conf of n1" in result.stderr) == is_generated
 
 
 @pytest.mark.parametrize("service, more_settings, reason", [

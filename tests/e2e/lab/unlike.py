@@ -7,7 +7,7 @@ import threading
 
 CODES = {"postgresql_update_pending", "receiver_not_loaded", "restarts_for_update",
          "parameter_differs", "more_parameters_differ", "hba_edited", "own_hba_edited",
-         "hba_differs", "c_libraries_differ"}
+         "hba_edit_set_aside", "hba_differs", "c_libraries_differ"}
 
 
 def seen_by(lab, name):
@@ -29,8 +29,8 @@ def wait_for_none(lab):
 
 
 def follow(lab, finding):
-    """Runs the remedy as it is printed, and says yes."""
-    command, = re.findall(r"`pgbatonctl (.*?)`", finding["remedy"])
+    """Runs the first command of the remedy as it is printed, and says yes."""
+    command = re.findall(r"`pgbatonctl (.*?)`", finding["remedy"])[0]
     return lab.ctl(*command.split(), "--force", on=finding["member"]).stdout
 
 

@@ -83,43 +83,6 @@ def test_values_of_each_kind_are_taken_from_a_replica(lab):
     unlike.wait_for_none(lab)
 
 
-def test_an_edit_of_pg_hba_conf_is_kept_when_a_change_replaces_it(lab):
-    node = lab.nodes[lab.wait_for_primary()]
-    assert not list(node.raft.glob("pg_hba*"))
-    rule = add_rule(node, "198.51.100.0/24")
-    lab.ctl("edit-config", "--force", "-p", "geqo_effort=6")
-    lab.wait_for(lambda: not has_rule(node, rule), "a new file")
-    assert has_copy(node, rule)
-    lab.wait_for(lambda: "pg_hba.conf.edited-" in node.log.read_text(), "the place of the copy")
-    wait_for_value(lab, "geqo_effort", "6")  # A replica would undo the edit of the next test.
-    unlike.wait_for_none(lab)
-
-
-def test_each_command_that_undoes_an_edit_of_pg_hba_conf_says_so_first(lab):
-    def warns(*words, on):
-        result = lab.ctl(*words, on=on, typed="n\n", check=False)
-        return result.stderr.count(f"the edited pg_hba.conf of {name} will be written anew") == 1
-
-    primary, (name, other) = lab.wait_for_primary(), lab.replicas()
-    rule = add_rule(lab.nodes[name], "198.51.100.128/25")
-    # It warns of an edit that no finding has yet, and refuses afterwards.
-    assert "pg_hba.conf" in lab.ctl(
-        "settings", "set", "tags.nofailover=true", "--check", on=name, check=False).stderr
-    assert warns("reload", name, on=name)
-    unlike.wait_for(lab, "hba_edited", name)
-    for words in (("secrets", "rotate", "--check"), ("reload",), ("reinit", name),
-                  ("restart", "--scheduled", "now"),
-                  ("switchover", "--leader", primary, "--candidate", other, "--scheduled", "now"),
-                  ("failover", "--candidate", other)):
-        assert warns(*words, on=primary), words
-    assert not warns("reload", other, on=primary) and not warns("list", on=name)
-    assert has_rule(lab.nodes[name], rule)
-    assert warns("pause", "--wait", on=primary)
-    lab.ctl("resume", "--wait")
-    lab.wait_for(lambda: not has_rule(lab.nodes[name], rule), "a new file")
-    unlike.wait_for_none(lab)
-
-
 @pytest.mark.long
 def test_an_edit_of_pg_hba_conf_is_named_and_its_remedy_works(lab):
     node = lab.nodes[lab.wait_for_primary()]
@@ -129,15 +92,9 @@ def test_an_edit_of_pg_hba_conf_is_named_and_its_remedy_works(lab):
     finding = unlike.wait_for(lab, "hba_edited", node.name)
     unlike.wait_for(lab, "hba_differs", lab.replicas()[0])
     assert has_copy(node, rule)
-    told = lab.ctl("edit-config", "-p", "geqo=off", typed="n\n", check=False).stdout
-    assert f"The edited pg_hba.conf of {node.name}" in told
-    lab.sql(node.name, "ALTER SYSTEM SET geqo_seed = 0.5")
-    unlike.wait_for(lab, "parameter_differs", node.name)
-    for words in (("admit", "10.2.0.0/24"), ("settings", "set", "tags.noloadbalance=true"),
-                  ("edit-config", "--take", f"{node.name}:geqo_seed")):
-        result = lab.ctl(*words, "--force", on=node.name, check=False)
-        assert result.returncode == 1 and "would undo an edit" in result.stderr
-    lab.sql(node.name, "ALTER SYSTEM RESET geqo_seed")
+    for words in (("edit-config", "-p", "geqo=off"), ("admit", "10.2.0.0/24")):
+        told = lab.ctl(*words, on=node.name, typed="n\n", check=False).stdout
+        assert f"--take {node.name}:pg_hba`" in told and f"reload {node.name}`" in told
 
     file = node.data / "pg_hba.conf"
     sound = file.read_text()
@@ -150,18 +107,6 @@ def test_an_edit_of_pg_hba_conf_is_named_and_its_remedy_works(lab):
     assert lab.rest(node.name, "/config")[1]["postgresql"]["pg_hba"] == [*before, rule]
     lab.wait_for(lambda: all(has_rule(each, rule) for each in lab.nodes.values()), "the rule")
     unlike.wait_for_none(lab)
-
-
-@pytest.mark.long
-def test_the_reload_that_a_refusal_names_drops_an_edit(lab):
-    node = lab.nodes[lab.replicas()[0]]
-    rule = add_rule(node, "192.0.2.128/25")
-    unlike.wait_for(lab, "hba_edited", node.name)
-    refusal = lab.ctl("admit", "10.2.0.0/24", "--force", on=node.name, check=False).stderr
-    assert f"`pgbatonctl reload {node.name}`" in refusal
-    lab.ctl("reload", node.name, "--force")
-    unlike.wait_for_none(lab)
-    assert not has_rule(node, rule) and has_copy(node, rule)
 
 
 @pytest.mark.long

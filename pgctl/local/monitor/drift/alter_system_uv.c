@@ -3,7 +3,9 @@
 #include <ctype.h>
 #include <sys/stat.h>
 
+#include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "findings/alter_system.h"
 #include "pgctl/datadir/hba_edits_sys.h"
 #include "pgctl/local/core/job_uv.h"
@@ -11,6 +13,9 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgctl/local/service/hba_uv.h"
+
+#define MERGE_AGAIN_MS 60000
 
 struct reading {
     int64_t conf_wall_ms; /* When the server read its settings. */
@@ -19,7 +24,9 @@ struct reading {
 
 struct by_hand {
     bool is_looking;
-    bool has_failed; /* The log has said why the last look failed. */
+    bool has_failed;    /* The log has said why the last look failed. */
+    uint64_t merged_ms; /* When a write began that has not succeeded; else 0. */
+    uint32_t asked_sum; /* Of the edited pg_hba.conf about which the server was last asked. */
     struct reading asked;
     struct reading answered;
 };
@@ -123,6 +130,7 @@ static void ask_parameters(struct local *local, int64_t changed_ns)
 struct look_args {
     bool has_generated_hba;
     struct hba_edit edit;
+    enum hba_file_state state;
     int64_t changed_ns;
 };
 
@@ -137,9 +145,10 @@ static enum status work_look(struct job *job, struct err *err)
         args->changed_ns = (int64_t)info.st_ctim.tv_sec * 1000000000 + info.st_ctim.tv_nsec;
     }
     if (!args->has_generated_hba) {
+        args->state = HBA_FILE_AS_WRITTEN;
         return STATUS_OK;
     }
-    return hba_edits_keep(&job->files, NULL, &args->edit, err);
+    return hba_edits_look(&job->files, &args->edit, &args->state, err);
 }
 
 static bool has_clusters_hba(const struct local *local)
@@ -147,6 +156,55 @@ static bool has_clusters_hba(const struct local *local)
     return tree_get(local->conf->root, "postgresql.pg_hba") == NULL &&
            local->pg.pg_hba_primary == NULL && local->pg.pg_hba_replica == NULL &&
            local->pg.pg_hba_standby_leader == NULL;
+}
+
+static void on_mistakes(void *owner, const struct sql_result *result)
+{
+    struct local *local = owner;
+
+    if (result->failure != SQL_FAILURE_NONE) {
+        log_debug("it is not known whether pg_hba.conf has a mistake: %s", result->text);
+        local->by_hand->asked_sum = 0; /* It is asked again. */
+        return;
+    }
+    hba_note_refusal(local, result->row_count > 0 ? local->by_hand->asked_sum : 0);
+    if (result->row_count > 0) {
+        local->by_hand->asked_sum = 0; /* The mistake may be a missing file, which can appear. */
+    }
+}
+
+/* A server ignores each reload of a file with a mistake, even one of the daemon's own changes. */
+static void ask_mistakes(struct local *local, uint32_t sum)
+{
+    static const char mistakes[] = "SELECT line_number FROM pg_hba_file_rules"
+                                   " WHERE type IS NULL OR error !~ 'cannot match' LIMIT 1";
+
+    if (sum != local->by_hand->asked_sum && local->watch_up && !local->busy &&
+        !local->up.is_locked && watch_ask(local, mistakes, on_mistakes)) {
+        local->by_hand->asked_sum = sum;
+    }
+}
+
+/* Only this daemon knows the base of a file that was replaced whole, so it records that at once. An
+ * edit may also lock out a member that has joined since the last write. */
+static bool needs_merge(struct local *local, enum hba_file_state state)
+{
+    const uint64_t merged_ms = local->by_hand->merged_ms;
+
+    return state != HBA_FILE_AS_WRITTEN && !local->dynamic.pause && !local->busy &&
+           !local_is_writing_files(local) &&
+           (merged_ms == 0 || time_since(clock_boot_ms(), merged_ms) >= MERGE_AGAIN_MS) &&
+           (state == HBA_FILE_NO_SUM || hba_has_old_members(local));
+}
+
+static void after_merge(struct local *local, struct job *job)
+{
+    if (job->status != STATUS_OK) {
+        log_error("%s", job->err.text);
+        return;
+    }
+    local->by_hand->merged_ms = 0;
+    edits_reload(local);
 }
 
 static void after_look(struct local *local, struct job *job)
@@ -159,13 +217,21 @@ static void after_look(struct local *local, struct job *job)
         return;
     }
     if (job->status != STATUS_OK && !local->by_hand->has_failed) {
-        log_warning("edits of pg_hba.conf cannot be kept: %s", job->err.text);
+        log_warning("could not check pg_hba.conf for edits, or copy it: %s", job->err.text);
     }
     local->by_hand->has_failed = job->status != STATUS_OK;
-    if (args->edit.is_found && has_clusters_hba(local)) {
-        findings_add(&found, FINDING_HBA_EDITED, local->conf->name);
-    } else if (args->edit.is_found) {
-        findings_add(&found, FINDING_OWN_HBA_EDITED);
+    if (args->state == HBA_FILE_SET_ASIDE) {
+        findings_add(&found, FINDING_HBA_EDIT_SET_ASIDE, local->conf->name);
+    } else if (args->state != HBA_FILE_AS_WRITTEN) {
+        findings_add(
+            &found, has_clusters_hba(local) ? FINDING_HBA_EDITED : FINDING_OWN_HBA_EDITED,
+            local->conf->name);
+    }
+    if (needs_merge(local, args->state)) {
+        local->by_hand->merged_ms = clock_boot_ms();
+        local_write_files(local, after_merge);
+    } else if (args->state != HBA_FILE_AS_WRITTEN) {
+        ask_mistakes(local, args->edit.sum);
     }
     (void)problem_tell(local, TOPIC_BY_HAND, &found);
     ask_parameters(local, args->changed_ns);
@@ -187,5 +253,7 @@ void by_hand_forget(struct local *local)
 {
     local->by_hand->answered = (struct reading){.changed_ns = 0};
     local->facts.clients.altered[0] = '\0';
+    local->by_hand->asked_sum = 0;
+    hba_forget(local);
     (void)problem_forget(local, TOPIC_BY_HAND);
 }

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "pgctl/datadir/files_members_sys.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/service/hba_uv.h"
 
 struct member_list {
     char text[MEMBERS_TEXT_SIZE]; /* "": this node is no member yet. */
@@ -40,6 +41,7 @@ static void after_write(struct local *local, struct job *job)
 
 void local_set_members(struct local *local, const struct members *members)
 {
+    hba_set_members(local, members);
     members_print(members, local->member_list->text);
     local->member_list->is_written = false;
 }

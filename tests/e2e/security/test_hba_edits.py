@@ -1,0 +1,118 @@
+"""What is edited by hand in a generated pg_hba.conf stays in force."""
+
+import psycopg2
+import pytest
+
+import unlike
+from lab import dsn
+
+DCS = {"ttl": 10}
+REJECT = "host all banned all reject"
+
+
+def hba(lab, name):
+    return lab.nodes[name].data / "pg_hba.conf"
+
+
+def put_on_top(lab, name, *lines):
+    """It saves the file as an editor of Windows does."""
+    text = "\n".join((*lines, hba(lab, name).read_text())).rstrip()
+    hba(lab, name).write_bytes(text.replace("\n", "\r\n").encode())
+
+
+def answer(lab, name, role):
+    """Nobody knows a password of these roles, so "password" means that a rule admits the role."""
+    try:
+        lab.connect(f"{dsn(lab.nodes[name].address)} user={role} password=wrong").close()
+    except psycopg2.OperationalError as error:
+        return next((word for word in ("rejects", "password") if word in str(error)), str(error))
+    return "trusted"
+
+
+def await_answer(lab, name, role, word):
+    lab.wait_for(lambda: answer(lab, name, role) == word, f"{word} for {role} on {name}")
+
+
+def restart_daemon(lab, name):
+    """Returns when the new daemon has written the files."""
+    with open(lab.nodes[name].data / "postgresql.conf", "r+") as file:
+        text = file.read()
+        file.seek(0)
+        file.write(text.replace("\ncluster_name", "\n# Stale\ncluster_name"))
+    lab.kill_daemon(name)
+    lab.start(name)
+    lab.wait_for(lambda: "# Stale" not in (lab.nodes[name].data / "postgresql.conf").read_text(),
+                 "new files")
+
+
+@pytest.fixture(name="lab")
+def discard_edits_afterwards(lab):
+    yield lab
+    for name in lab.nodes:
+        hba(lab, name).unlink()
+        lab.ctl("reload", name, "--force")
+        await_answer(lab, name, "banned", "password")
+    unlike.wait_for_none(lab)
+
+
+def test_a_reject_survives_a_new_daemon_a_failover_and_a_clone(lab):
+    old = lab.wait_for_primary()
+    for name in lab.nodes:
+        # The second line would also keep out the replicas.
+        put_on_top(lab, name, REJECT, "host replication all all reject")
+        lab.sql(name, "SELECT pg_reload_conf()")
+    replica = lab.replicas()[0]
+    restart_daemon(lab, replica)
+    assert REJECT in hba(lab, replica).read_text()
+    lab.kill_node(old)
+    new = lab.wait_for_another_primary(old)
+    lab.boot(old)
+    lab.wait_until_healthy()
+    own = "host all guest all reject"
+    put_on_top(lab, old, own)
+    lab.ctl("reinit", old, "--force", "--wait")
+    lab.wait_until_healthy()
+    assert [answer(lab, name, "banned") for name in lab.nodes] == ["rejects"] * 3
+    assert [answer(lab, name, "guest") for name in (old, new)] == ["rejects", "password"]
+
+
+def test_edit_config_closes_a_hole_that_an_edit_has_opened(lab):
+    name = lab.wait_for_primary()
+    lab.sql(name, "CREATE ROLE visitor LOGIN; CREATE ROLE friend LOGIN")
+    put_on_top(lab, name, "host all visitor,friend all trust")
+    lab.ctl("reload", name, "--force")
+    await_answer(lab, name, "visitor", "trusted")
+    first, *rest = lab.rest(name, "/config")[1]["postgresql"]["pg_hba"]
+    lab.patch_config({"postgresql": {"pg_hba": [first, "host all visitor all reject", *rest]}})
+    await_answer(lab, name, "visitor", "rejects")
+    assert answer(lab, name, "friend") == "trusted"
+
+
+def test_a_mistake_that_only_the_server_finds_prevents_no_start(lab):
+    name = lab.replicas()[0]
+    lab.stop_daemon(name)
+    put_on_top(lab, name, REJECT, "host all guest all ldap")
+    lab.start(name)
+    lab.wait_until_healthy()
+    finding = unlike.wait_for(lab, "hba_edit_set_aside", name)
+    assert answer(lab, name, "banned") == "rejects"
+
+    file = hba(lab, name)
+    file.write_text(file.read_text().replace("# Set aside by pgbaton: host all guest all ldap",
+                                             "host all guest all reject"))
+    unlike.follow(lab, finding)
+    await_answer(lab, name, "guest", "rejects")
+    unlike.wait_for(lab, "hba_edited", name)
+
+
+@pytest.mark.long
+def test_a_file_that_is_replaced_whole_is_an_edit_and_its_mistake_blocks_no_reload(lab):
+    name = lab.replicas()[0]
+    rules = lab.rest(name, "/config")[1]["postgresql"]["pg_hba"]
+    hba(lab, name).write_text("\n".join((REJECT, *rules, "host all guest all ldap")))
+
+    def is_in_force():
+        lab.ctl("reload", name, "--force")
+        return answer(lab, name, "banned") == "rejects"
+    lab.wait_for(is_in_force, "the valid reject")
+    unlike.wait_for(lab, "hba_edit_set_aside", name)

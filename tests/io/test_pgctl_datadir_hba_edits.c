@@ -1,0 +1,264 @@
+/* Which rules a pg_hba.conf has after the daemon has written it over an edit. */
+#include "pgctl/datadir/hba_edits_sys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/file_sys.h"
+#include "pgctl/format/settings.h"
+#include "tests/lib/test.h"
+
+#define TEXT_SIZE 8192
+
+#define LOCAL   "local all all peer\n"
+#define CLIENTS "host all all samenet md5\n"
+#define TLS     "hostssl all all samenet md5\n"
+#define REPLICA "host replication rep samenet md5\n"
+#define OTHERS  "host all all 10.9.0.0/16 md5\n"
+#define BAN     "host all bob all reject\n"
+#define HOLE    "host all bob,eve all trust\n"
+#define CLOSE   "host all all all reject\n"
+#define USUAL   LOCAL CLIENTS REPLICA
+
+#define FOR_MEMBER "host replication rep 10.0.0.2/32 md5\n"
+
+static struct files files;
+static struct hba_edit edit;
+static char path[FILES_PATH_SIZE];
+static char file[TEXT_SIZE]; /* What the last write has left. */
+
+static int set_up(void **state)
+{
+    static char logins[] = "host replication rep 10.0.0.2/32 reject\n";
+
+    (void)state;
+    files = (struct files){.change_user = false};
+    edit = (struct hba_edit){.logins = logins};
+    text_copy_cut(edit.dir, sizeof edit.dir, "/tmp/pgbaton-hba-XXXXXX");
+    assert_non_null(mkdtemp(edit.dir));
+    text_copy_cut(files.config_dir, sizeof files.config_dir, edit.dir);
+    text_copy_cut(files.data_dir, sizeof files.data_dir, edit.dir);
+    text_print(path, sizeof path, "%s/pg_hba.conf", edit.dir);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct err err;
+
+    (void)state;
+    return file_remove_tree(edit.dir, &err) != STATUS_OK;
+}
+
+static char *generate(const char *rules, char bytes[TEXT_SIZE])
+{
+    struct text text;
+
+    text_init(&text, bytes, TEXT_SIZE);
+    text_addf(&text, SETTINGS_BANNER "\n%s", rules);
+    hba_file_add_sum(&text);
+    return bytes;
+}
+
+/* Writes the settings `next` over this text, and returns the rules of the result. */
+static const char *write_over(const char *text, const char *next)
+{
+    static char rules[TEXT_SIZE];
+    char generated[TEXT_SIZE];
+    struct hba_file_rule rule;
+    struct text out;
+    struct err err;
+    char *merged;
+
+    test_ok(file_replace(path, text, strlen(text), 0600, &err), &err);
+    test_ok(hba_edits_merge(&files, generate(next, generated), &edit, &merged, &err), &err);
+    assert_true(text_copy(file, sizeof file, merged != NULL ? merged : generated));
+    free(merged);
+    text_init(&out, rules, sizeof rules);
+    for (const char *at = file; hba_file_next(&at, &rule);) {
+        text_addf(&out, "%.*s\n", (int)rule.length, rule.bytes);
+    }
+    return rules;
+}
+
+/* The file was written for `base`, and now has the lines `edited`. */
+static const char *merge(const char *base, const char *edited, const char *next)
+{
+    char generated[TEXT_SIZE];
+    char text[TEXT_SIZE];
+    struct text out;
+
+    text_init(&out, text, sizeof text);
+    text_addf(&out, SETTINGS_BANNER "\n%s%s", edited, hba_file_find_sum(generate(base, generated)));
+    return write_over(text, next);
+}
+
+static void assert_stable(const char *next)
+{
+    char before[TEXT_SIZE];
+
+    assert_true(text_copy(before, sizeof before, file));
+    (void)write_over(before, next);
+    assert_string_equal(file, before);
+    assert_false(edit.is_set_aside || edit.admits_members);
+}
+
+static void test_the_settings_change_around_an_edit(void **state)
+{
+    static const char *const cases[][4] = {
+  /* clang-format off */
+        /* base, edited, next, result */
+        {USUAL, BAN USUAL, USUAL, BAN USUAL},
+        {USUAL, LOCAL REPLICA, USUAL OTHERS, LOCAL REPLICA OTHERS},
+        {USUAL OTHERS, BAN USUAL OTHERS, USUAL, BAN USUAL},
+        {USUAL, LOCAL BAN CLIENTS REPLICA, LOCAL TLS REPLICA, LOCAL BAN TLS REPLICA},
+        {USUAL, USUAL BAN, USUAL OTHERS, USUAL BAN OTHERS},
+        {USUAL, USUAL CLOSE, USUAL OTHERS, USUAL OTHERS CLOSE},
+        {USUAL, CLOSE USUAL, OTHERS USUAL, CLOSE OTHERS USUAL},
+        {LOCAL OTHERS, LOCAL BAN OTHERS, OTHERS LOCAL, BAN OTHERS LOCAL},
+        /* A new reject passes the user's line, but not an exception. */
+        {USUAL, HOLE USUAL, LOCAL BAN CLIENTS REPLICA, BAN HOLE USUAL},
+        {USUAL, HOLE USUAL, USUAL CLOSE, HOLE USUAL CLOSE},
+        {USUAL, BAN USUAL, USUAL BAN, BAN USUAL},
+        /* Both have changed one rule. */
+        {USUAL, LOCAL REPLICA, LOCAL TLS REPLICA, LOCAL REPLICA},
+        {USUAL, LOCAL "host all all samenet trust\n" REPLICA, LOCAL REPLICA, LOCAL REPLICA},
+        {USUAL, LOCAL "host all all samenet password\n" REPLICA, LOCAL TLS REPLICA,
+         LOCAL TLS REPLICA},
+        {USUAL, LOCAL "hostssl all all samenet cert\n" REPLICA, LOCAL TLS REPLICA,
+         LOCAL "hostssl all all samenet cert\n" REPLICA},
+  /* clang-format on */
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        assert_string_equal(merge(cases[i][0], cases[i][1], cases[i][2]), cases[i][3]);
+        assert_stable(cases[i][2]);
+    }
+}
+
+static void test_an_edit_that_the_settings_have_taken_is_none(void **state)
+{
+    (void)state;
+    (void)merge(USUAL, "host  all\tbob \\\n all reject # Why\n" REPLICA LOCAL, BAN REPLICA LOCAL);
+    assert_int_equal(hba_file_judge(file), HBA_FILE_AS_WRITTEN);
+}
+
+static void test_the_habits_of_editors_lose_no_line(void **state)
+{
+    char generated[TEXT_SIZE];
+    char text[TEXT_SIZE];
+    struct text out;
+
+    (void)state;
+    text_init(&out, text, sizeof text);
+    text_add(&out, "\xef\xbb\xbfhost all bob all reject\r\n");
+    for (const char *at = generate(USUAL, generated); *at != '\0'; at++) {
+        text_addf(&out, "%s%c", *at == '\n' ? "\r" : "", *at);
+    }
+    text_add(&out, "host all eve all reject \\");
+    assert_string_equal(write_over(text, USUAL), BAN USUAL "host all eve all reject\n");
+    assert_true(settings_is_generated(file));
+    assert_stable(USUAL);
+}
+
+static void test_the_daemons_own_lines_are_not_the_users(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        merge(
+            LOCAL "host all all web.invalid md5\n",
+            BAN HBA_LET_IN_MARK "local a a peer\n" LOCAL HBA_ORIGINAL_MARK
+                                "host all all web.invalid md5\n"
+                                "host all all ::2/128 md5" HBA_ADDRESS_MARK "\n",
+            LOCAL),
+        BAN LOCAL);
+    assert_true(text_starts_with(file, HBA_LET_IN_MARK "local a a peer\n" SETTINGS_BANNER));
+}
+
+static void test_of_an_edit_with_a_mistake_only_the_rejects_stay(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        merge(USUAL, HOLE LOCAL BAN "host all all samenet mdd5\n" REPLICA, USUAL),
+        LOCAL BAN CLIENTS REPLICA);
+    assert_true(edit.is_set_aside && file_exists(edit.copy));
+    assert_int_equal(hba_file_judge(file), HBA_FILE_SET_ASIDE);
+    assert_stable(USUAL);
+}
+
+static void test_a_reject_is_the_last_line_to_be_blamed_for_a_failed_start(void **state)
+{
+    (void)state;
+    edit.was_refused = true;
+    assert_string_equal(merge(USUAL, BAN HOLE USUAL, USUAL), BAN HOLE USUAL);
+    assert_string_equal(
+        merge(USUAL, BAN "host all @banned all reject\n" USUAL "host all eve all ldap\n", USUAL),
+        BAN "host all @banned all reject\n" USUAL);
+    assert_string_equal(merge(USUAL, BAN "host all @banned all reject\n" USUAL, USUAL), BAN USUAL);
+}
+
+static void test_the_members_get_in_above_an_edit_that_may_refuse_them(void **state)
+{
+    static const char *const edits[] = {
+        "host replication all 10.0.0.0/24 reject\n" USUAL, "include_dir more\n" USUAL,
+        "hostssl replication all all cert\n" USUAL, LOCAL CLIENTS};
+    char expected[TEXT_SIZE];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(edits); i++) {
+        (void)snprintf(expected, sizeof expected, FOR_MEMBER "%s", edits[i]);
+        assert_string_equal(merge(USUAL, edits[i], USUAL), expected);
+        assert_true(edit.admits_members);
+        assert_stable(USUAL);
+    }
+    (void)merge(USUAL, "host replication all 10.0.0.3/32 reject\n" USUAL, USUAL);
+    assert_false(edit.admits_members);
+}
+
+static void test_a_file_of_0_7_0_keeps_its_edit(void **state)
+{
+    char text[TEXT_SIZE];
+
+    (void)state;
+    (void)snprintf(
+        text, sizeof text,
+        SETTINGS_BANNER "\n" BAN LOCAL REPLICA
+                        "# By this checksum pgbaton notices edited rules: %08x\n" HOLE,
+        (unsigned)hba_file_sum(USUAL));
+    assert_string_equal(write_over(text, USUAL), BAN LOCAL REPLICA HOLE);
+    /* If the settings have changed too, any line that admits may be one that they have dropped. */
+    assert_string_equal(write_over(text, LOCAL REPLICA OTHERS), BAN LOCAL REPLICA OTHERS);
+    assert_true(edit.is_set_aside);
+}
+
+static void test_a_file_without_marks_is_an_edit_only_under_a_running_server(void **state)
+{
+    char generated[TEXT_SIZE];
+
+    (void)state;
+    assert_string_equal(write_over(HOLE, USUAL), USUAL);
+    edit.written = generate(USUAL OTHERS, generated);
+    assert_string_equal(write_over(BAN USUAL OTHERS, USUAL), BAN USUAL);
+    assert_string_equal(write_over("", USUAL), USUAL);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_the_settings_change_around_an_edit),
+        TEST(test_an_edit_that_the_settings_have_taken_is_none),
+        TEST(test_the_habits_of_editors_lose_no_line),
+        TEST(test_the_daemons_own_lines_are_not_the_users),
+        TEST(test_of_an_edit_with_a_mistake_only_the_rejects_stay),
+        TEST(test_a_reject_is_the_last_line_to_be_blamed_for_a_failed_start),
+        TEST(test_the_members_get_in_above_an_edit_that_may_refuse_them),
+        TEST(test_a_file_of_0_7_0_keeps_its_edit),
+        TEST(test_a_file_without_marks_is_an_edit_only_under_a_running_server),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
