@@ -1307,7 +1307,7 @@ MUTANTS: list[tuple[str, ...]] = [
     ("notices-lost", "a notice whose command has failed counts as told", "ha/events/notices.c",
      "if (!has_succeeded) {", "if (!has_succeeded && now_ms == 0) {"),
     ("support-unknown", "the file for a supporter shows the values of unknown keys",
-     "cli/support/secrets.c", "path) != CONF_MATCH_KEY", "path) == CONF_MATCH_SECTION"),
+     "conf/secrets.c", "path) != CONF_MATCH_KEY", "path) == CONF_MATCH_SECTION"),
     ("suspension-heard", "the leader hears a suspended primary and grants another node",
      "ha/leader/next_primary.c", "return status->suspension.state == HA_SUSPENSION_FROZEN;",
      "return status == NULL;"),

@@ -16,10 +16,10 @@
 #include "cli/output/listing.h"
 #include "cli/output/visible.h"
 #include "cli/support/machine_sys.h"
-#include "cli/support/secrets.h"
 #include "cli/support/timeline.h"
 #include "conf/load_sys.h"
 #include "conf/secret_sys.h"
+#include "conf/secrets.h"
 #include "conf/tree_json.h"
 #include "conf/tree_yaml.h"
 

@@ -1,4 +1,4 @@
-#include "cli/support/secrets.h"
+#include "conf/secrets.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* What is hidden in settings, and in the texts that quote them. */
-#include "cli/support/secrets.h"
+#include "conf/secrets.h"
 
 #include <string.h>
 

@@ -1,11 +1,11 @@
 /*
- * cli/support/secrets.h - keeps secrets out of a text that leaves the machine. Pure.
+ * conf/secrets.h - keeps secrets out of a text that leaves the machine. Pure.
  *
  * First hide them in each tree of settings, which also teaches this module their values. Then scrub
  * the whole text, because logs and messages may quote them.
  */
-#ifndef PGBATON_CLI_SUPPORT_SECRETS_H
-#define PGBATON_CLI_SUPPORT_SECRETS_H
+#ifndef PGBATON_CONF_SECRETS_H
+#define PGBATON_CONF_SECRETS_H
 
 #include "base/text.h"
 #include "conf/tree.h"
