@@ -1,6 +1,5 @@
 #include "conf/secrets.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -8,83 +7,38 @@
 
 #define LETTERS    "abcdefghijklmnopqrstuvwxyz"
 #define DIGITS     "0123456789"
-#define NAME_BYTES LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "_-"
-#define NAME_SIZE  128
 
 #define SECRET_LEAST 4  /* Stars for a shorter one would hit every line, and so show what it is. */
 #define WORD_LEAST   8  /* Of a word in a command that may be a key, if it has a digit ... */
 #define WORD_LONG    16 /* ... and if it has none. */
 
-/* --- Names. --- */
-
-/* Only the end of a name that is too long counts. */
-static void copy_lower(char name[NAME_SIZE], const char *from, size_t length)
-{
-    const size_t skipped = length < NAME_SIZE ? 0 : length - NAME_SIZE + 1;
-
-    for (size_t i = skipped; i < length; i++) {
-        name[i - skipped] = (char)tolower((unsigned char)from[i]);
-    }
-    name[length - skipped] = '\0';
-}
-
-static bool names_secret(const char *name)
-{
-    static const char *const endings[] = {
-        "password", "passwd", "passphrase", "_pass",  "-pass",       "secrets",       "secret",
-        "token",    "_key",   "-key",       "apikey", "credentials", "authorization",
-    };
-
-    for (size_t i = 0; i < ARRAY_SIZE(endings); i++) {
-        if (text_ends_with(name, endings[i])) {
-            return true;
-        }
-    }
-    return text_equal(name, "auth");
-}
-
-/* Its value may have a secret anywhere. */
-static bool names_command(const char *name)
-{
-    return text_ends_with(name, "_command") || text_ends_with(name, "conninfo");
-}
-
 /* --- Trees. --- */
 
-enum value_kind {
-    VALUE_PUBLIC,
-    VALUE_DOUBTFUL,
-    VALUE_SECRET,
-};
-
-static enum value_kind judge_names(const struct node *node)
+static enum mask_kind judge_names(const struct node *node)
 {
-    enum value_kind kind = VALUE_PUBLIC;
-    char name[NAME_SIZE];
+    enum mask_kind kind = MASK_PUBLIC;
 
     for (; node != NULL; node = node->parent) {
-        copy_lower(name, node->key, node->key == NULL ? 0 : strlen(node->key));
-        if (names_secret(name)) {
-            return VALUE_SECRET;
-        }
-        if (names_command(name) || text_equal(name, "environment")) {
-            kind = VALUE_DOUBTFUL;
-        }
+        const char *key = node->key == NULL ? "" : node->key;
+        const enum mask_kind own =
+            text_equal_nocase(key, "environment") ? MASK_DOUBTFUL : mask_judge_name(key);
+
+        kind = own > kind ? own : kind;
     }
     return kind;
 }
 
-static enum value_kind judge_key(enum conf_table_id id, const char *path)
+static enum mask_kind judge_key(enum conf_table_id id, const char *path)
 {
     const struct conf_key *key = conf_table_find(conf_table(id), path);
 
     if (key != NULL && key->type == CONF_TYPE_SECRET) {
-        return VALUE_SECRET;
+        return MASK_SECRET;
     }
     return (key != NULL && key->type == CONF_TYPE_COMMAND) ||
                    conf_table_match(conf_table(id), path) != CONF_MATCH_KEY
-               ? VALUE_DOUBTFUL
-               : VALUE_PUBLIC;
+               ? MASK_DOUBTFUL
+               : MASK_PUBLIC;
 }
 
 static bool skip_prefix(const char **path, const char *prefix)
@@ -95,7 +49,7 @@ static bool skip_prefix(const char **path, const char *prefix)
     return has_it;
 }
 
-static enum value_kind judge_place(const struct node *node, enum secrets_source source)
+static enum mask_kind judge_place(const struct node *node, enum secrets_source source)
 {
     char whole[TREE_PATH_MAX];
     const char *path = whole;
@@ -109,21 +63,21 @@ static enum value_kind judge_place(const struct node *node, enum secrets_source 
     /* Applications keep values of their own in parameters with a dot. */
     if (text_starts_with(path, "parameters") && node->key != NULL &&
         strchr(node->key, '.') != NULL) {
-        return VALUE_DOUBTFUL;
+        return MASK_DOUBTFUL;
     }
     return conf_table_match(conf_table(CONF_TABLE_POSTGRESQL_BOTH), path) == CONF_MATCH_KEY
                ? judge_key(CONF_TABLE_POSTGRESQL_BOTH, path)
                : judge_key(CONF_TABLE_POSTGRESQL_LOCAL, path);
 }
 
-static enum value_kind judge(const struct node *node, enum secrets_source source)
+static enum mask_kind judge(const struct node *node, enum secrets_source source)
 {
-    const enum value_kind by_name = judge_names(node);
-    const enum value_kind by_place =
-        source == SECRETS_IN_ANSWER ? VALUE_PUBLIC : judge_place(node, source);
-    const enum value_kind kind = by_name > by_place ? by_name : by_place;
+    const enum mask_kind by_name = judge_names(node);
+    const enum mask_kind by_place =
+        source == SECRETS_IN_ANSWER ? MASK_PUBLIC : judge_place(node, source);
+    const enum mask_kind kind = by_name > by_place ? by_name : by_place;
 
-    return kind == VALUE_DOUBTFUL && node->kind != NODE_STRING ? VALUE_PUBLIC : kind;
+    return kind == MASK_DOUBTFUL && node->kind != NODE_STRING ? MASK_PUBLIC : kind;
 }
 
 void secrets_init(struct secrets *secrets, struct tree *tree)
@@ -164,21 +118,21 @@ static void add_shown(struct secrets *secrets, const char *text)
 
 static void hide_one(struct secrets *secrets, struct node *node, enum secrets_source source)
 {
-    const enum value_kind kind = judge(node, source);
+    const enum mask_kind kind = judge(node, source);
     const char *colon = strchr(node->text, ':');
 
-    if (kind == VALUE_PUBLIC) {
+    if (kind == MASK_PUBLIC) {
         add_shown(secrets, node->text);
         return;
     }
-    if (kind == VALUE_SECRET) {
+    if (kind == MASK_SECRET) {
         secrets_add(secrets, node->text);
         secrets_add(secrets, colon == NULL ? NULL : colon + 1); /* "name:password" */
     } else {
         add_odd_words(secrets, node->text);
     }
     node->kind = NODE_STRING;
-    node->text = SECRETS_STARS;
+    node->text = MASK_STARS;
 }
 
 void secrets_hide(struct secrets *secrets, struct node *root, enum secrets_source source)
@@ -220,126 +174,11 @@ static void mark(bool *marks, size_t count)
     }
 }
 
-static bool skip_word(const char **at, const char *word)
-{
-    char name[NAME_SIZE];
-    const size_t length = strspn(*at, NAME_BYTES);
-
-    copy_lower(name, *at, length);
-    if (!text_equal(name, word)) {
-        return false;
-    }
-    *at += length + strspn(*at + length, " ");
-    return true;
-}
-
-/* SQL may go on in a later line, which begins with the words of the journal. A log in JSON has its
- * line breaks as escapes. NULL if this line goes on, or if the next one has no string. */
-static const char *find_string_below(const char *at)
-{
-    const char *const first = at;
-
-    for (;;) {
-        if (text_starts_with(at, "--") || text_starts_with(at, "/*")) {
-            at += strcspn(at, "\n'$");
-        } else if (at[0] == '\\' && at[1] != '\0' && strchr("nrt", at[1]) != NULL) {
-            at += 2;
-        } else if (strspn(at, " \t\r\n") > 0) {
-            at++;
-        } else {
-            break;
-        }
-    }
-    if (at == first + strspn(first, " ")) {
-        return NULL;
-    }
-    at += strcspn(at, "\n'$");
-    return *at == '\'' || *at == '$' ? at : NULL;
-}
-
-/* A log in JSON has a backslash before each double quote. */
-static bool begins_double_quote(const char *at)
-{
-    return at[strspn(at, "\\")] == '"';
-}
-
-static bool begins_sql_string(const char *at)
-{
-    return *at == '\'' || *at == '$' || text_starts_with(at, "E'") || text_starts_with(at, "e'");
-}
-
-/* Where the value of the name at `word` begins; NULL if it is only a word of a sentence. */
-static const char *find_value(const char *word, size_t length, bool begins_line)
-{
-    const char *end = word + length;
-    const char *at = end + strspn(end, "\"\\");
-    const bool is_field = begins_line || at != end;
-    char name[NAME_SIZE];
-
-    copy_lower(name, word, length);
-    at += strspn(at, " ");
-    if (text_equal(name, "command")) {
-        if (text_starts_with(at, "was: ")) { /* The failed archive command was: ... */
-            return at + strlen("was: ");
-        }
-        return begins_double_quote(at) ? at : NULL; /* command "..." failed */
-    }
-    if (!names_secret(name) && !names_command(name)) {
-        return NULL;
-    }
-    if (*at == '=' || (*at == ':' && (is_field || text_equal(name, "authorization")))) {
-        at += 1 + strspn(at + 1, " ");
-        return strspn(at, "\r\n") > 0 ? find_string_below(at) : at;
-    }
-    if (word[0] == '-' && at != end) {
-        return at;
-    }
-    (void)skip_word(&at, "changed");
-    if (skip_word(&at, "to")) {
-        return begins_double_quote(at) || begins_sql_string(at) ? at : find_string_below(at);
-    }
-    return at != end && begins_sql_string(at) ? at : find_string_below(end);
-}
-
-/* "://name:password@host" */
-static void mark_login(const char *at, bool *marks)
-{
-    const size_t host_end = strcspn(at, " \t\n/\"'");
-    const size_t colon = strcspn(at, ": \t\n");
-
-    for (size_t sign = host_end; sign > colon; sign--) {
-        if (at[sign] == '@') {
-            mark(&marks[colon + 1], sign - colon - 1);
-            return;
-        }
-    }
-}
-
-/* Nobody knows how a value is quoted, so the rest of its line goes with it. */
-static void mark_named_values(const char *text, bool *marks)
-{
-    bool begins_line = true;
-
-    for (const char *at = text; *at != '\0';) {
-        const size_t length = strspn(at, NAME_BYTES);
-        const char *value = length == 0 ? NULL : find_value(at, length, begins_line);
-
-        if (value != NULL) {
-            at = value + strcspn(value, "\n");
-            mark(&marks[value - text], (size_t)(at - value));
-            continue;
-        }
-        if (text_starts_with(at, "://")) {
-            mark_login(at + 3, &marks[at + 3 - text]);
-        }
-        begins_line = *at == '\n' || (begins_line && *at == ' ');
-        at += length == 0 ? 1 : length;
-    }
-}
-
 void secrets_scrub(const struct secrets *secrets, const char *text, bool *marks, struct text *out)
 {
-    mark_named_values(text, marks);
+    for (struct mask_scan scan = mask_begin(text); mask_next(&scan);) {
+        mark(&marks[scan.secret - text], scan.length);
+    }
     for (const struct node *value = secrets->values->first; value != NULL; value = value->next) {
         const char *at = is_common_word(secrets, value->text) ? NULL : strstr(text, value->text);
 
@@ -351,7 +190,7 @@ void secrets_scrub(const struct secrets *secrets, const char *text, bool *marks,
         if (!marks[i]) {
             text_add_bytes(out, &text[i], 1);
         } else if (i == 0 || !marks[i - 1]) {
-            text_add(out, SECRETS_STARS);
+            text_add(out, MASK_STARS);
         }
     }
 }

@@ -7,10 +7,9 @@
 #ifndef PGBATON_CONF_SECRETS_H
 #define PGBATON_CONF_SECRETS_H
 
+#include "base/mask.h"
 #include "base/text.h"
 #include "conf/tree.h"
-
-#define SECRETS_STARS "*****"
 
 struct secrets {
     struct tree *tree;   /* Borrowed. The caller checks tree_full() at the end. */

@@ -284,7 +284,7 @@ static int make_file(struct ctl *ctl, const char *path, bool has_logs)
     when_print(clock_wall_ms(), ' ', now);
     begin_text(&text);
     text_addf(
-        &text, "%s\n" SECRETS_STARS " stands for a secret, a command or an unknown setting.\n",
+        &text, "%s\n" MASK_STARS " stands for a secret, a command or an unknown setting.\n",
         warning);
     text_addf(&text, "Made at %s by " CTL_NAME " %s.\n", now, product_full_version());
     begin_text(&support.out);
