@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include "base/log.h"
+#include "base/mask.h"
 #include "base/text.h"
 
 static act_sink *current_sink;
@@ -16,6 +17,18 @@ void act_set_sink(act_sink *sink, void *owner)
 {
     current_sink = sink;
     current_owner = owner;
+}
+
+static void record(const char *kind, uint64_t epoch, const char *message)
+{
+    char masked[LOG_MESSAGE_SIZE];
+    struct text text;
+
+    if (current_sink != NULL) {
+        text_init(&text, masked, sizeof masked);
+        mask_add(&text, message);
+        current_sink(current_owner, kind, epoch, masked);
+    }
 }
 
 static PRINTF(3, 0) void tell(const char *kind, bool logs, const char *format, va_list args)
@@ -28,9 +41,7 @@ static PRINTF(3, 0) void tell(const char *kind, bool logs, const char *format, v
     if (logs) {
         log_warning("%s", message);
     }
-    if (current_sink != NULL) {
-        current_sink(current_owner, kind, 0, message);
-    }
+    record(kind, 0, message);
 }
 
 void act_record(const char *kind, const char *format, ...)
@@ -54,7 +65,5 @@ void act_log(const char *kind, const char *format, ...)
 void act_log_crash(const char *kind, uint64_t epoch, const char *message)
 {
     log_warning("%s", message);
-    if (current_sink != NULL) {
-        current_sink(current_owner, kind, epoch, message);
-    }
+    record(kind, epoch, message);
 }

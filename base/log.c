@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/mask.h"
 #include "base/text.h"
 
 static void log_to_stderr(enum log_level level, const char *message)
@@ -87,6 +88,7 @@ static void flatten(struct text *text)
 
 void log_write(enum log_level level, const char *format, ...)
 {
+    char written[LOG_MESSAGE_SIZE];
     char buffer[LOG_MESSAGE_SIZE];
     struct text text;
     va_list args;
@@ -95,10 +97,12 @@ void log_write(enum log_level level, const char *format, ...)
     if (!is_enabled(level)) {
         return;
     }
-    text_init(&text, buffer, sizeof buffer);
+    text_init(&text, written, sizeof written);
     va_start(args, format);
     text_addv(&text, format, args);
     va_end(args);
+    text_init(&text, buffer, sizeof buffer);
+    mask_add(&text, written);
     flatten(&text);
     sink = atomic_load(&current_sink);
     sink(level, buffer);

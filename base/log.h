@@ -2,7 +2,8 @@
  * base/log.h - the levels of the log, and the functions that write a message.
  *
  * A message is one sentence in lower case, or it has `key=value` pairs. It has no full stop at the
- * end, and names are in quotes. Never put a secret into a message. The levels mean:
+ * end, and names are in quotes. Never put a secret into a message. Quoted settings and the words of
+ * other programs may have one anyway, so each message passes through mask.h. The levels mean:
  *
  *   error     somebody has to act
  *   warning   something is wrong, but the program continues

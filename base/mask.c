@@ -6,6 +6,8 @@
 #define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 #define NAME_SIZE  128
 
+#define NOT_AN_OPTION "name=value format: "
+
 /* --- Names. --- */
 
 /* Only the end of a name that is too long counts. */
@@ -97,11 +99,13 @@ static bool begins_sql_string(const char *at)
 }
 
 /* Where the value of the name at `word` begins; NULL if it is only a word of a sentence. */
-static const char *find_value(const char *word, size_t length, bool begins_line)
+static const char *find_value(const struct mask_scan *scan, size_t length)
 {
+    const char *word = scan->at;
     const char *end = word + length;
     const char *at = end + strspn(end, "\"\\");
-    const bool is_field = begins_line || at != end;
+    /* Not so in: could not read "/run/secrets": Permission denied */
+    const bool is_field = scan->begins_line || (at != end && !scan->is_in_path);
     char name[NAME_SIZE];
 
     copy_lower(name, word, length);
@@ -111,6 +115,10 @@ static const char *find_value(const char *word, size_t length, bool begins_line)
             return at + strlen("was: ");
         }
         return begins_double_quote(at) ? at : NULL; /* command "..." failed */
+    }
+    /* PostgreSQL quotes the second word of a password in pg_hba that lacks its quotes. */
+    if (text_starts_with(word, NOT_AN_OPTION)) {
+        return word + strlen(NOT_AN_OPTION);
     }
     if (judge_lower(name) == MASK_PUBLIC) {
         return NULL;
@@ -162,7 +170,7 @@ bool mask_next(struct mask_scan *scan)
     while (*scan->at != '\0') {
         const char *at = scan->at;
         const size_t length = strspn(at, NAME_BYTES);
-        const char *value = length == 0 ? NULL : find_value(at, length, scan->begins_line);
+        const char *value = length == 0 ? NULL : find_value(scan, length);
 
         if (at == scan->login) {
             return take(scan, at, scan->login_end);
@@ -172,6 +180,7 @@ bool mask_next(struct mask_scan *scan)
                 find_login(scan, at + strlen("://"));
             }
             scan->begins_line = *at == '\n' || (scan->begins_line && *at == ' ');
+            scan->is_in_path = *at == '/' || (scan->is_in_path && (length > 0 || *at == '.'));
             scan->at += length == 0 ? 1 : length;
         } else if (take(scan, value, value + strcspn(value, "\n"))) {
             return true; /* Nobody knows how a value is quoted, so the rest of its line goes too. */

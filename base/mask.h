@@ -32,6 +32,7 @@ struct mask_scan {
 
     const char *at;
     bool begins_line;
+    bool is_in_path;
     const char *login; /* The password of the last URL, and its end. */
     const char *login_end;
 };

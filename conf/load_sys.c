@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/authority_gnutls.h"
 #include "base/file_sys.h"
+#include "base/mask.h"
 #include "base/text.h"
 #include "conf/env.h"
 #include "conf/first_cluster.h"
@@ -69,8 +70,7 @@ static enum status add_text(
 /* Sections that other programs read, and roles, have secrets under names of their own. */
 static bool is_secret_name(const char *name)
 {
-    return text_ends_with(name, "password") || text_ends_with(name, "token") ||
-           text_ends_with(name, "secret") || text_equal(name, "auth");
+    return mask_judge_name(name) == MASK_SECRET;
 }
 
 /* Any variable may be the key of a storage. */
@@ -578,7 +578,7 @@ static void hide_secrets(struct node *root)
             struct node *secret = tree_child_mutable(walk.node->parent, walk.node->key);
 
             secret->kind = NODE_STRING;
-            secret->text = "*****";
+            secret->text = MASK_STARS;
         }
     }
 }

@@ -7,6 +7,7 @@
 
 #include "base/amount.h"
 #include "base/assert.h"
+#include "base/mask.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "base/words.h"
@@ -146,7 +147,7 @@ static void fill(struct filling *filling, const char *pattern, size_t length, ch
             text_copy_short(finding->subject, sizeof finding->subject, value);
         }
         text_add_bytes(&out, pattern, (size_t)(open - pattern));
-        text_add(&out, value);
+        mask_add(&out, value); /* It may quote a setting, and everybody may read findings. */
         pattern = &open[strcspn(open, "}") + 1];
         ASSERT(pattern <= end);
     }

@@ -109,6 +109,7 @@ static void test_values_behind_telling_names_are_replaced_in_logs(void **state)
         {"The failed archive command was: a x",    "The failed archive command was: *****"},
         {"\"archive_command\" changed to \"a x\"", "\"archive_command\" changed to *****" },
         {"SET primary_conninfo TO 'x'",            "SET primary_conninfo TO *****"        },
+        {"not in name=value format: x",            "not in name=value format: *****"      },
         {"password authentication failed",         "password authentication failed"       },
         {"a wrong password: correct it",           "a wrong password: correct it"         },
         {"see http://a:8008/ui, or mail a@b",      "see http://a:8008/ui, or mail a@b"    },

@@ -1,0 +1,70 @@
+/* The log, the events and the findings mask what they quote. test_conf_secrets.c has the rule. */
+#include "base/mask.h"
+
+#include <string.h>
+
+#include "base/act.h"
+#include "base/log.h"
+#include "findings/finding.h"
+#include "tests/lib/test.h"
+
+#define QUOTED "host all all all ldap ldapbindpasswd=HIDE"
+#define MASKED "host all all all ldap ldapbindpasswd=*****"
+
+static char logged[LOG_MESSAGE_SIZE];
+static char recorded[LOG_MESSAGE_SIZE];
+
+static void on_log(enum log_level level, const char *message)
+{
+    (void)level;
+    text_copy_cut(logged, sizeof logged, message);
+}
+
+static void on_act(void *owner, const char *kind, uint64_t epoch, const char *message)
+{
+    (void)owner;
+    (void)kind;
+    (void)epoch;
+    text_copy_cut(recorded, sizeof recorded, message);
+}
+
+static void test_the_log_and_an_event_have_no_quoted_password(void **state)
+{
+    (void)state;
+    log_set_sink(on_log);
+    act_set_sink(on_act, NULL);
+    act_log("settings", "left out: %s", QUOTED);
+    assert_string_equal(logged, "left out: " MASKED);
+    assert_string_equal(recorded, "left out: " MASKED);
+}
+
+static void test_a_finding_has_none_and_keeps_its_own_words(void **state)
+{
+    struct finding finding;
+
+    (void)state;
+    finding_make(&finding, FINDING_ALTER_SYSTEM_TAKEN_BACK, QUOTED);
+    assert_true(text_ends_with(finding.text, MASKED));
+    assert_non_null(strstr(finding.remedy, "postgresql.auto.conf.refused"));
+}
+
+static void test_the_reason_after_the_name_of_a_file_stays(void **state)
+{
+    static const char message[] = "could not read \"/run/secrets/raft.password\": no such file";
+
+    (void)state;
+    log_set_sink(on_log);
+    log_error("%s", message);
+    assert_string_equal(logged, message);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_log_and_an_event_have_no_quoted_password),
+        cmocka_unit_test(test_a_finding_has_none_and_keeps_its_own_words),
+        cmocka_unit_test(test_the_reason_after_the_name_of_a_file_stays),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
