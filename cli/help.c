@@ -105,8 +105,8 @@ static const struct help {
      "one time line, the settings without secrets, and this machine's sessions and logs. It also "
      "works while nodes are down. Only its owner can read the file.",
      {"support", "support --no-logs --output /tmp/ha.txt"},
-     "Logs may hold users' data, such as statements and rows. Read the file before you send it. "
-     "The command changes nothing in the cluster."},
+     "Statements, details and quoted values are left out of the logs, unless you specify "
+     "--full-logs. Read the file before you send it. The command changes nothing in the cluster."},
     {"dsn",
      "Prints the host and port of the primary, or of another member, as a connection string for "
      "psql or a script. For an application, --via and --all print a string that leads to the "

@@ -25,12 +25,21 @@
 
 #define FILE_BYTES ((size_t)32 << 20) /* More than all parts. It is touched only as it is used. */
 
-#define WARNING_OF_LOGS                                                                          \
+#define WARNING_OF_LOGS                                                                        \
+    "Its logs have no statements, details or quoted values; --full-logs keeps them. They may " \
+    "still have secrets that pgbaton does not know. Read the file before you send it."
+#define WARNING_OF_FULL_LOGS                                                                     \
     "Logs may hold users' data, such as statements and rows, and secrets that pgbaton does not " \
     "know. Read the file before you send it."
 #define WARNING_OF_NAMES                                                                        \
     "It has no logs, but the names of machines, databases and roles. Read the file before you " \
     "send it."
+
+enum logs {
+    LOGS_NONE,
+    LOGS_WITHOUT_DATA,
+    LOGS_FULL,
+};
 
 struct support {
     struct ctl *ctl;
@@ -267,9 +276,14 @@ static void finish(struct support *support, struct text *text)
     free(marks);
 }
 
-static int make_file(struct ctl *ctl, const char *path, bool has_logs)
+static int make_file(struct ctl *ctl, const char *path, enum logs logs)
 {
-    const char *warning = has_logs ? WARNING_OF_LOGS : WARNING_OF_NAMES;
+    static const char *const warnings[] = {
+        [LOGS_NONE] = WARNING_OF_NAMES,
+        [LOGS_WITHOUT_DATA] = WARNING_OF_LOGS,
+        [LOGS_FULL] = WARNING_OF_FULL_LOGS,
+    };
+    const char *warning = warnings[logs];
     struct support support = {
         .ctl = ctl, .events = tree_list(&ctl->tree), .answers = tree_map(&ctl->tree)};
     char now[WHEN_SIZE];
@@ -284,13 +298,15 @@ static int make_file(struct ctl *ctl, const char *path, bool has_logs)
     when_print(clock_wall_ms(), ' ', now);
     begin_text(&text);
     text_addf(
-        &text, "%s\n" MASK_STARS " stands for a secret, a command or an unknown setting.\n",
+        &text,
+        "%s\n" MASK_STARS " stands for a secret, a command, an unknown setting or users' data.\n",
         warning);
     text_addf(&text, "Made at %s by " CTL_NAME " %s.\n", now, product_full_version());
     begin_text(&support.out);
     secrets_init(&support.secrets, &ctl->tree);
     read_settings(&support);
-    collect(&support, has_logs);
+    support.place.has_full_logs = logs == LOGS_FULL;
+    collect(&support, logs != LOGS_NONE);
     finish(&support, &text);
     status = support_write(path, fd, &text, &err);
     free(support.out.data);
@@ -310,9 +326,12 @@ int cmd_support(struct ctl *ctl, int argc, char **argv)
 {
     const char *path = NULL;
     bool no_logs = false;
+    bool full_logs = false;
     const struct options_spec specs[] = {
         OPTION_VALUE("output", 'o', &path, "FILE", "the name of the new file"),
-        OPTION_FLAG("no-logs", 0, &no_logs, "leave out the logs, which may hold users' data"),
+        OPTION_FLAG("no-logs", 0, &no_logs, "leave out the logs"),
+        OPTION_FLAG(
+            "full-logs", 0, &full_logs, "keep the statements, details and values in the logs"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     char name[64];
@@ -321,9 +340,17 @@ int cmd_support(struct ctl *ctl, int argc, char **argv)
     if (!call.ok || call.count > 0) {
         return ctl_call_usage(&call, "support [OPTION]...");
     }
+    if (no_logs && full_logs) {
+        (void)ctl_error("--no-logs and --full-logs contradict each other; specify only one");
+        return CTL_USAGE;
+    }
     when_from_wall_ms(clock_wall_ms(), 0, &when);
     (void)snprintf(
         name, sizeof name, PRODUCT_NAME "-support-%04d%02d%02d-%02d%02d%02d.txt", when.year,
         when.month, when.day, when.hour, when.minute, when.second);
-    return make_file(ctl, path != NULL ? path : name, !no_logs);
+    return make_file(
+        ctl, path != NULL ? path : name,
+        no_logs     ? LOGS_NONE
+        : full_logs ? LOGS_FULL
+                    : LOGS_WITHOUT_DATA);
 }

@@ -16,6 +16,8 @@
 #include "cli/kit/dirs_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/kit/server_sys.h"
+#include "cli/support/log_formats_json.h"
+#include "cli/support/user_data.h"
 
 #define PART_MS    60000
 #define PART_BYTES ((size_t)2 << 20)
@@ -111,9 +113,41 @@ void support_print_sessions(const struct support_place *place)
     query_close(query);
 }
 
-static void print_end(const char *dir, const char *name)
+/* `format` is a word of log_destination, or "journal". `log` has a byte to spare, and is changed.
+ */
+static void print_log(
+    const struct support_place *place, const char *format, char *log, size_t length)
 {
-    static char end[LOG_BYTES];
+    static char plain_bytes[PART_BYTES];
+    static char kept_bytes[PART_BYTES];
+    struct text plain;
+    struct text kept;
+
+    if (place->has_full_logs) {
+        (void)fwrite(log, 1, length, stdout);
+        return;
+    }
+    for (char *nul = log; (nul = memchr(nul, '\0', length - (size_t)(nul - log))) != NULL;) {
+        *nul = ' '; /* A crash may leave some in a file. */
+    }
+    log[length] = '\0';
+    text_init(&plain, plain_bytes, sizeof plain_bytes);
+    if (text_equal(format, "csvlog")) {
+        log_formats_add_csv(log, &plain);
+    } else if (text_equal(format, "jsonlog")) {
+        log_formats_add_json(log, &plain);
+    } else {
+        text_add(&plain, log);
+    }
+    text_init(&kept, kept_bytes, sizeof kept_bytes);
+    user_data_leave_out(plain.data, text_equal(format, "journal"), &kept);
+    (void)fputs(kept.data, stdout);
+}
+
+static void print_end(
+    const struct support_place *place, const char *dir, const char *name, const char *format)
+{
+    static char end[LOG_BYTES + 1];
     const char *path = name[0] == '/' ? name : DIRS_PATH("%s/%s", dir, name);
     struct stat info;
     ssize_t count = -1;
@@ -121,7 +155,7 @@ static void print_end(const char *dir, const char *name)
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 
     if (fd != -1 && fstat(fd, &info) == 0) {
-        count = pread(fd, end, sizeof end, info.st_size > LOG_BYTES ? info.st_size - LOG_BYTES : 0);
+        count = pread(fd, end, LOG_BYTES, info.st_size > LOG_BYTES ? info.st_size - LOG_BYTES : 0);
     }
     if (count == -1) {
         (void)printf("Not collected: %s: %s\n", path, strerror(errno));
@@ -130,7 +164,7 @@ static void print_end(const char *dir, const char *name)
         while (info.st_size > LOG_BYTES && skipped < (size_t)count && end[skipped++] != '\n') {
         }
         (void)printf("The last %zu bytes of %s:\n", (size_t)count - skipped, path);
-        (void)fwrite(&end[skipped], 1, (size_t)count - skipped, stdout);
+        print_log(place, format, &end[skipped], (size_t)count - skipped);
     }
     if (fd != -1) {
         (void)close(fd);
@@ -140,7 +174,7 @@ static void print_end(const char *dir, const char *name)
 void support_print_daemon_log(const struct support_place *place)
 {
     become_owner(place, place->log_dir);
-    print_end(place->log_dir, PRODUCT_NAME ".log");
+    print_end(place, place->log_dir, PRODUCT_NAME ".log", "stderr");
 }
 
 /* current_logfiles has a line such as "stderr log/postgresql-Fri.log" for each format. */
@@ -158,9 +192,11 @@ void support_print_postgres_log(const struct support_place *place)
         (void)puts("Without logging_collector, PostgreSQL writes to the output of the service.");
         return;
     }
-    for (const char *line = strsep(&rest, "\n"); line != NULL; line = strsep(&rest, "\n")) {
-        if (strchr(line, ' ') != NULL) {
-            print_end(place->data_dir, strchr(line, ' ') + 1);
+    for (char *line = strsep(&rest, "\n"); line != NULL; line = strsep(&rest, "\n")) {
+        const char *format = strsep(&line, " ");
+
+        if (line != NULL) {
+            print_end(place, place->data_dir, line, format);
         }
     }
 }
@@ -173,16 +209,19 @@ void support_print_journal(const struct support_place *place)
     };
     static char output[PART_BYTES / 2];
 
-    (void)place;
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         if (run_program(commands[i], output, sizeof output) == -1) {
             (void)puts("Not collected: this machine has no journalctl. In a container, save the "
                        "output of `docker logs` or `podman logs` too.");
             return;
         }
-        (void)printf(
-            "%s\n%s%s\n", i == 0 ? "The service:" : "Warnings of the kernel:", output,
-            strlen(output) == sizeof output - 1 ? "\nCut off: the lines are too long." : "");
+        (void)puts(i == 0 ? "The service:" : "Warnings of the kernel:");
+        if (i == 0) {
+            print_log(place, "journal", output, strlen(output));
+        } else {
+            (void)fputs(output, stdout);
+        }
+        (void)puts(strlen(output) == sizeof output - 1 ? "\nCut off: the lines are too long." : "");
     }
 }
 

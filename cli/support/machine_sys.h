@@ -21,6 +21,7 @@ struct support_place {
     const char *username; /* These three are for a session with PostgreSQL. */
     const char *password;
     const char *database;
+    bool has_full_logs; /* Otherwise users' statements and values are left out. */
 };
 
 /* A part prints what it finds, or why it finds nothing. */

@@ -14,7 +14,8 @@ STORAGE_KEY = "k3y-of-the-storage"
 TYPED = "typed-by-a-user"
 SECRETS = (PASSWORD, API_PASSWORD, "lab-replication", "lab-raft-password", STORAGE_KEY, TYPED)
 DCS = {"ttl": 10, "postgresql": {"parameters": {
-    "logging_collector": "on", "log_statement": "ddl", "archive_command": f"true {STORAGE_KEY}"}}}
+    "logging_collector": "on", "log_destination": "stderr,csvlog", "log_statement": "ddl",
+    "archive_command": f"true {STORAGE_KEY}"}}}
 
 
 @pytest.fixture(name="whole_lab", scope="module")
@@ -60,7 +61,7 @@ def test_the_file_has_each_part_and_no_secret(lab):
     lab.wait_for(lambda: any("::int" in log.read_text()
                              for log in (lab.nodes[primary].data / "log").iterdir()), "the log")
     with blocked_session(lab, primary) as pid:
-        said, parts = collect(lab, primary, "whole.txt")
+        said, parts = collect(lab, primary, "whole.txt", "--full-logs")
     assert "Logs may hold users' data" in said and "Logs may hold users' data" in parts["head"]
     assert re.search(r"^ok +settings", parts["Findings"], re.MULTILINE)
     assert all(name in parts["Members"] for name in lab.nodes)
@@ -75,6 +76,21 @@ def test_the_file_has_each_part_and_no_secret(lab):
     assert "primary is serving" in parts["Log of the daemon"]
     assert "CREATE ROLE app PASSWORD *****" in parts["Log of PostgreSQL"]
     assert "'with *****'::int" in parts["Log of PostgreSQL"]
+
+
+def test_statements_and_values_are_left_out_of_each_log(lab):
+    primary = lab.wait_for_primary()
+    lab.sql(primary, "CREATE TABLE cards AS SELECT 'card-4711' AS number")
+    with pytest.raises(psycopg2.Error):
+        lab.sql(primary, "SELECT number::date FROM cards")
+    logs = list((lab.nodes[primary].data / "log").iterdir())
+    lab.wait_for(lambda: all("number::date" in log.read_text() for log in logs), "both logs")
+    said, parts = collect(lab, primary, "default.txt")
+    assert not [part for part, text in parts.items() if "card-4711" in text or "::date" in text]
+    assert parts["Log of PostgreSQL"].count("invalid input syntax for type date: *****") == 2
+    assert "--full-logs" in said
+    assert "card-4711" in collect(lab, primary, "full.txt", "--full-logs")[1]["Log of PostgreSQL"]
+    assert lab.ctl("support", "--no-logs", "--full-logs", check=False).returncode == 2
 
 
 def test_it_overwrites_nothing_and_can_leave_out_the_logs(lab):
