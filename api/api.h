@@ -112,6 +112,7 @@ struct api_call {
     bool has_body;        /* The caller has told the length of a body, even if it is 0. */
     const char *if_match; /* NULL: none. */
     const char *caller;   /* Who asks for a change, for people; NULL: not known. */
+    bool sees_secrets;    /* Those of GET /config. */
 };
 
 #define API_ETAG_SIZE 24

@@ -98,6 +98,12 @@ enum auth_verdict auth_judge(const struct auth_rules *rules, const struct auth_c
     return login_matches(rules, caller) ? AUTH_OK : AUTH_WRONG_LOGIN;
 }
 
+bool auth_sees_secrets(const struct auth_rules *rules, const struct auth_caller *caller)
+{
+    return (caller->local && caller->page == AUTH_PAGE_NONE) ||
+           auth_judge(rules, caller) == AUTH_OK;
+}
+
 uint32_t auth_code(enum auth_verdict verdict)
 {
     switch (verdict) {

@@ -2,7 +2,7 @@
  * api/auth.h - may this caller change something?
  *
  * Pure. The order of the checks is that of Patroni: the address, the certificate, then the name and
- * password. A call that only reads is not checked.
+ * password. A call that only reads is never refused.
  *
  * A caller that may change the configuration can run commands on every node, because the
  * configuration has callbacks and a restore_command. So if the settings ask for no check, only
@@ -73,6 +73,10 @@ enum auth_verdict {
 
 /* Takes the same time whether the first or the last byte of a password is wrong. */
 enum auth_verdict auth_judge(const struct auth_rules *rules, const struct auth_caller *caller);
+
+/* Whoever may change the configuration sees its secrets, and so does a `local` caller, which could
+ * read them in the files. */
+bool auth_sees_secrets(const struct auth_rules *rules, const struct auth_caller *caller);
 
 uint32_t auth_code(enum auth_verdict verdict);
 const char *auth_text(enum auth_verdict verdict);

@@ -12,6 +12,12 @@
 #include "api/request.h"
 #include "api/show.h"
 
+/* Everybody may ask for it, and a large one takes long to make, so it is kept. */
+struct masked_config {
+    char *source; /* The configuration that it was made from; NULL: there is none yet. */
+    char *text;   /* NULL: that configuration has no secrets. */
+};
+
 struct api {
     const struct api_ops *ops;
     void *owner;
@@ -21,6 +27,7 @@ struct api {
     struct api_raft raft;
     char *earlier_history; /* See history_json.h. */
     struct lag lag;
+    struct masked_config masked;
 };
 
 struct exchange {
@@ -31,6 +38,9 @@ struct exchange {
     struct api_answer *answer;
     struct api_action *action;
 };
+
+/* Bodies are small, but every brace of one may become a node. */
+#define CALLS_TREE_BYTES ((size_t)24 << 20)
 
 /* Memory for one call; the process ends if there is none. */
 void *calls_allocate(size_t size);

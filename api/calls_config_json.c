@@ -1,5 +1,6 @@
 /*
- * The dynamic configuration: shown as it was decided, and changed only by one that is valid.
+ * The dynamic configuration: shown as it was decided, or with masks in place of its secrets, and
+ * changed only by one that is valid.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #include "base/text.h"
 #include "conf/limits_json.h"
 #include "conf/sample_passwords.h"
+#include "conf/secrets.h"
 #include "conf/tree_json.h"
 
 #define EXAMINE_MS 5000
@@ -18,10 +20,62 @@
     "the newest configuration is not known here yet: try again in a moment, or see what " \
     "`pgbatonctl list` says"
 
+/* Stars may be longer than the values that they replace. */
+#define MASKED_CONFIG_SIZE ((size_t)3 * CLUSTER_CONFIG_SIZE)
+
+/* A member of 0.7.0 would store the masks that a script has read here, and it shows the secrets to
+ * everybody anyway. While the log is being applied, the members may be those of the past. */
+static bool masks_secrets(const struct ha_view *view)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(view->cluster->members) && !view->config_may_be_old; i++) {
+        const struct cluster_member *member = &view->cluster->members[i];
+
+        if (member->id != 0 && member->level < CLUSTER_LEVEL_SAFE_DEFAULTS) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum status renew_masked(
+    struct masked_config *masked, const struct cluster *cluster, struct err *err)
+{
+    void *memory;
+    struct node *config;
+    char *json = NULL;
+    enum status status;
+    struct tree tree;
+    struct text text;
+
+    if (masked->source != NULL && text_equal(masked->source, cluster->config)) {
+        return STATUS_OK;
+    }
+    memory = calls_allocate(CALLS_TREE_BYTES);
+    tree_init(&tree, memory, CALLS_TREE_BYTES);
+    status = tree_json_parse(&tree, cluster->config, cluster->config_size, &config, err);
+    if (status == STATUS_OK && secrets_mask(&tree, config)) {
+        json = calls_allocate(MASKED_CONFIG_SIZE);
+        text_init(&text, json, MASKED_CONFIG_SIZE);
+        status = tree_json_print(config, 0, &text, err);
+    }
+    if (status == STATUS_OK) {
+        free(masked->source);
+        free(masked->text);
+        *masked = (struct masked_config){
+            calls_copy(cluster->config), json == NULL ? NULL : calls_copy(json)};
+    }
+    free(json);
+    free(memory);
+    return status;
+}
+
 void call_config_get(struct exchange *exchange)
 {
     const struct show show = calls_look(exchange->api);
     const struct cluster *cluster = show.view->cluster;
+    struct masked_config *masked = &exchange->api->masked;
+    const char *text = cluster->config;
+    struct err err;
 
     /* A node that hears a leader knows the newest one in a moment. */
     if (show.view->config_may_be_old && show.view->raft_leader == 0) {
@@ -32,7 +86,21 @@ void call_config_get(struct exchange *exchange)
         answer_sentence(exchange, 502, "the cluster has no configuration yet");
         return;
     }
-    answer_body(exchange, API_TYPE_JSON, calls_copy(cluster->config));
+    if (!exchange->call->sees_secrets && masks_secrets(show.view)) {
+        /* The words of the parser could quote a secret. */
+        if (renew_masked(masked, cluster, &err) != STATUS_OK) {
+            answer_sentence(
+                exchange, 503,
+                "the secrets of the configuration cannot be masked; run `sudo pgbatonctl "
+                "show-config` on a node");
+            return;
+        }
+        if (masked->text != NULL) {
+            text = masked->text;
+            exchange->answer->meaning = ANSWER_MASKED;
+        }
+    }
+    answer_body(exchange, API_TYPE_JSON, calls_copy(text));
     answer_etag(exchange, cluster->config_version);
 }
 
@@ -148,9 +216,38 @@ static bool may_resume(struct exchange *exchange, const struct ha_view *view)
     return true;
 }
 
+/* False if a mask stands for no stored value, and the caller was told so. */
+static bool unmask(struct exchange *exchange, struct node *wanted, const struct node *before)
+{
+    const struct node *mask = secrets_unmask(exchange->tree, wanted, before);
+    char sentence[TREE_PATH_MAX + 256];
+    char path[TREE_PATH_MAX];
+
+    if (mask == NULL) {
+        return true;
+    }
+    tree_path(mask, path);
+    text_print(
+        sentence, sizeof sentence,
+        "%s: " MASK_STARS " masks a secret, but does not match exactly one stored value here; "
+        "specify the real value, which `sudo pgbatonctl show-config` shows on a node",
+        path);
+    answer_sentence(exchange, 400, sentence);
+    return false;
+}
+
+static void refuse_size(struct exchange *exchange)
+{
+    char sentence[128];
+
+    text_print(
+        sentence, sizeof sentence, "the configuration is too large; give at most %u bytes as JSON",
+        CLUSTER_CONFIG_SIZE - 1);
+    answer_sentence(exchange, 400, sentence);
+}
+
 /* Has `wanted` decided in place of the version that is there; the answer is the new text. */
-static void set_config(
-    struct exchange *exchange, const struct ha_view *view, const struct node *wanted)
+static void set_config(struct exchange *exchange, const struct ha_view *view, struct node *wanted)
 {
     const struct cluster *cluster = view->cluster;
     struct command *command = &exchange->action->command;
@@ -173,18 +270,14 @@ static void set_config(
         answer_sentence(exchange, 503, err.text);
         return;
     }
-    if (!is_valid(exchange, wanted, before) ||
+    if (!unmask(exchange, wanted, before) || !is_valid(exchange, wanted, before) ||
         (pauses(before) && !pauses(wanted) && !may_resume(exchange, view))) {
         return;
     }
     config = calls_allocate(CLUSTER_CONFIG_SIZE);
     text_init(&text, config, CLUSTER_CONFIG_SIZE);
     if (tree_full(exchange->tree) || tree_json_print(wanted, 0, &text, &err) != STATUS_OK) {
-        text_init(&text, config, CLUSTER_CONFIG_SIZE);
-        text_addf(
-            &text, "the configuration is too large; give at most %u bytes as JSON",
-            CLUSTER_CONFIG_SIZE - 1);
-        answer_sentence(exchange, 400, config);
+        refuse_size(exchange);
         free(config);
         return;
     }
@@ -232,10 +325,11 @@ void call_config_put(struct exchange *exchange)
     const struct show show = calls_look(exchange->api);
     struct node *config = tree_copy(exchange->tree, exchange->body);
 
-    if (is_newest(exchange, show.view)) {
+    if (config == NULL) {
+        refuse_size(exchange);
+    } else if (is_newest(exchange, show.view)) {
         drop_ended_note(config);
-        /* If the copy has found no room, set_config() says so. */
-        set_config(exchange, show.view, config != NULL ? config : exchange->body);
+        set_config(exchange, show.view, config);
     }
 }
 

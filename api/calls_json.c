@@ -20,9 +20,6 @@
 /* The cluster gives up after 20 s by itself, and says why. */
 #define ASK_WAIT_MS 22000
 
-/* Bodies are small, but every brace of one may become a node. */
-#define TREE_BYTES ((size_t)24 << 20)
-
 static void (*const calls[])(struct exchange *exchange) = {
     [ROUTE_PATRONI] = call_patroni,
     [ROUTE_CLUSTER] = call_cluster,
@@ -72,6 +69,8 @@ void api_destroy(struct api *api)
 {
     if (api != NULL) {
         free(api->earlier_history);
+        free(api->masked.source);
+        free(api->masked.text);
     }
     free(api);
 }
@@ -181,10 +180,10 @@ static bool read_body(struct exchange *exchange)
 
 static void run_with_body(struct exchange *exchange)
 {
-    void *memory = calls_allocate(TREE_BYTES);
+    void *memory = calls_allocate(CALLS_TREE_BYTES);
     struct tree tree;
 
-    tree_init(&tree, memory, TREE_BYTES);
+    tree_init(&tree, memory, CALLS_TREE_BYTES);
     exchange->tree = &tree;
     if (read_body(exchange)) {
         calls[exchange->call->route->kind](exchange);

@@ -36,6 +36,7 @@
 #define REPEAT_MS    10000 /* For how long it is: each try may take a second. */
 #define BACKLOG_MIN  1024
 #define LOGIN_SIZE   2048
+#define MEANING_SIZE 64
 #define HEADERS_SIZE 4096u
 
 #define NOT_NOW "this is not possible now, because the daemon is stopping"
@@ -85,11 +86,14 @@ struct face {
 struct view {
     struct conn_text *body; /* NULL: to be made. */
     uint32_t code;
+    enum answer_code meaning;
     const char *type;
     char etag[API_ETAG_SIZE];
     struct face face;
     uint64_t made_ms;
 };
+
+#define VIEW_WITH_SECRETS ROUTE_KINDS /* The place of the whole configuration among the views. */
 
 struct server {
     struct api *api;
@@ -100,7 +104,7 @@ struct server {
     bool has_waiting;
     uint16_t port;
     char headers[HEADERS_SIZE]; /* Of every answer. */
-    struct view views[ROUTE_KINDS];
+    struct view views[VIEW_WITH_SECRETS + 1];
 
     struct allow allow;
     uint64_t allow_ms;
@@ -204,14 +208,18 @@ static void answer(
     answer_with(server, conn, code, body, type, etag, "");
 }
 
+static void print_meaning(enum answer_code meaning, char header[MEANING_SIZE])
+{
+    (void)snprintf(header, MEANING_SIZE, ANSWER_HEADER ": %s\r\n", answer_code_name(meaning));
+}
+
 /* Takes the body out of `from`. */
 static void answer_from(const struct server *server, struct conn *conn, struct api_answer *from)
 {
     struct conn_text *body = from->body == NULL ? NULL : conn_text_new(from->body);
-    char header[64];
+    char header[MEANING_SIZE];
 
-    (void)snprintf(
-        header, sizeof header, ANSWER_HEADER ": %s\r\n", answer_code_name(from->meaning));
+    print_meaning(from->meaning, header);
     from->body = NULL;
     answer_with(server, conn, from->code, body, from->type, from->etag, header);
     conn_text_drop(body);
@@ -298,12 +306,14 @@ static bool same_face(const struct face *a, const struct face *b)
 
 /* What a call that only reads is answered; made anew if what is there is too old. */
 static const struct view *look(
-    struct server *server, const struct route *route, const struct ha_health *health)
+    struct server *server, const struct route *route, bool sees_secrets,
+    const struct ha_health *health)
 {
     const struct face face = face_of(server, health);
     const uint64_t now_ms = clock_boot_ms();
-    const struct api_call call = {.route = route, .path = "", .body = ""};
-    struct view *view = &server->views[route->kind];
+    const struct api_call call = {
+        .route = route, .path = "", .body = "", .sees_secrets = sees_secrets};
+    struct view *view = &server->views[sees_secrets ? VIEW_WITH_SECRETS : route->kind];
     struct api_answer made;
     struct api_action nothing;
 
@@ -316,6 +326,7 @@ static const struct view *look(
     *view = (struct view){
         .body = conn_text_new(made.body),
         .code = made.code,
+        .meaning = made.meaning,
         .type = made.type,
         .face = face,
         .made_ms = now_ms,
@@ -324,14 +335,20 @@ static const struct view *look(
     return view;
 }
 
-static void answer_view(struct server *server, struct conn *conn, const struct route *route)
+/* `sees_secrets` is only for GET /config. */
+static void answer_view(
+    struct server *server, struct conn *conn, const struct route *route, bool sees_secrets)
 {
+    char header[MEANING_SIZE] = "";
     struct ha_health health;
     const struct view *view;
 
     api_health(server->api, &health);
-    view = look(server, route, &health);
-    answer(server, conn, view->code, view->body, view->type, view->etag);
+    view = look(server, route, sees_secrets, &health);
+    if (view->meaning != ANSWER_PLAIN) {
+        print_meaning(view->meaning, header);
+    }
+    answer_with(server, conn, view->code, view->body, view->type, view->etag, header);
 }
 
 static void answer_ui(const struct server *server, struct conn *conn, const char *path)
@@ -374,7 +391,7 @@ static void answer_health(
     } else if (route->kind == ROUTE_READINESS) {
         answer(server, conn, health_readiness(&query, &health), NULL, NULL, "");
     } else if (text_equal(request->method, "GET")) {
-        view = look(server, route_find("GET", "/patroni"), &health);
+        view = look(server, route_find("GET", "/patroni"), false, &health);
         answer(server, conn, api_check(&query, &health), view->body, view->type, "");
     } else {
         answer(server, conn, api_check(&query, &health), NULL, NULL, "");
@@ -457,12 +474,13 @@ static bool lacks_tls(
            !(conn_to(conn, &to, &port) && ip_equal(conn_from(conn), &to));
 }
 
-static enum auth_verdict judge(
-    struct server *server, struct conn *conn, const struct http_request *request)
+/* The name and the password of the result are in `login`. */
+static struct auth_caller identify(
+    struct server *server, struct conn *conn, const struct http_request *request,
+    char login[LOGIN_SIZE])
 {
     const struct auth_rules rules = rules_of(server);
     const char *authorization = request->headers[HTTP_AUTHORIZATION];
-    char login[LOGIN_SIZE];
     struct caller from = {
         .from = *conn_from(conn),
         .host = request->headers[HTTP_HOST],
@@ -484,8 +502,28 @@ static enum auth_verdict judge(
     }
     caller.has_login =
         authorization != NULL &&
-        http_login(authorization, login, sizeof login, &caller.username, &caller.password);
+        http_login(authorization, login, LOGIN_SIZE, &caller.username, &caller.password);
+    return caller;
+}
+
+static enum auth_verdict judge(
+    struct server *server, struct conn *conn, const struct http_request *request)
+{
+    const struct auth_rules rules = rules_of(server);
+    char login[LOGIN_SIZE];
+    const struct auth_caller caller = identify(server, conn, request, login);
+
     return auth_judge(&rules, &caller);
+}
+
+static bool sees_secrets(
+    struct server *server, struct conn *conn, const struct http_request *request)
+{
+    const struct auth_rules rules = rules_of(server);
+    char login[LOGIN_SIZE];
+    const struct auth_caller caller = identify(server, conn, request, login);
+
+    return auth_sees_secrets(&rules, &caller);
 }
 
 /* Changes that are handled again. */
@@ -824,9 +862,12 @@ static void on_request(
     case ROUTE_UI:
         answer_ui(server, conn, request->path);
         return;
+    case ROUTE_CONFIG:
+        answer_view(server, conn, route, sees_secrets(server, conn, request));
+        return;
     default:
         if (route->safe) {
-            answer_view(server, conn, route);
+            answer_view(server, conn, route, false);
         } else {
             change(server, conn, route, request, body, body_bytes);
         }

@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "base/when.h"
+#include "conf/secrets.h"
 #include "conf/size_sys.h"
 #include "findings/alter_system.h"
 #include "findings/render.h"
@@ -87,6 +88,30 @@ static void put_object_text(json_t *object, const char *key, const char *text)
         put(object, key, value);
     } else {
         json_decref(value);
+    }
+}
+
+static void put_restart_reasons(json_t *object, const char *text)
+{
+    static const char *const fields[] = {"old_value", "new_value"};
+    static const char key[] = "pending_restart_reason";
+    json_t *reasons;
+
+    put_object_text(object, key, text);
+    reasons = json_object_get(object, key);
+    for (void *at = json_object_iter(reasons); at != NULL;
+         at = json_object_iter_next(reasons, at)) {
+        const char *name = json_object_iter_key(at);
+
+        for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
+            json_t *value = json_object_get(json_object_iter_value(at), fields[i]);
+
+            if (json_is_string(value) && secrets_in_parameter(name, json_string_value(value))) {
+                const int failed = json_string_set(value, MASK_STARS);
+
+                ASSERT(failed == 0);
+            }
+        }
     }
 }
 
@@ -268,7 +293,7 @@ char *show_patroni(const struct show *show)
             facts->system_identifier != 0 ? facts->system_identifier : system);
     }
     put_if(root, "pending_restart", facts->pending_restart);
-    put_object_text(root, "pending_restart_reason", facts->pending_restart_reason);
+    put_restart_reasons(root, facts->pending_restart_reason);
     if (self != NULL) {
         put_scheduled_restart(root, self);
     }
@@ -496,7 +521,7 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
         put_number(item, "timeline", member_timeline(show, member));
     }
     put_if(item, "pending_restart", status->pending_restart);
-    put_object_text(item, "pending_restart_reason", status->pending_restart_reason);
+    put_restart_reasons(item, status->pending_restart_reason);
     put_if(item, "reloading", member->fresh && status->reloading);
     put_scheduled_restart(item, member);
     put_object_text(item, "tags", status->tags);

@@ -13,6 +13,7 @@ static const char *const names[] = {
     [ANSWER_RELOAD_IN_PART] = "reload_in_part",
     [ANSWER_NOT_PENDING] = "not_pending",
     [ANSWER_NOT_LOWER] = "not_lower",
+    [ANSWER_MASKED] = "masked",
 };
 
 const char *answer_code_name(enum answer_code code)

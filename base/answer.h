@@ -18,6 +18,7 @@ enum answer_code {
     ANSWER_RELOAD_IN_PART,
     ANSWER_NOT_PENDING, /* These two are conditions of a restart. */
     ANSWER_NOT_LOWER,
+    ANSWER_MASKED, /* The configuration has masks in place of secrets. */
 };
 
 /* A constant, which never changes. */

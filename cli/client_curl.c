@@ -140,12 +140,13 @@ static CURLcode set_text(CURL *curl, CURLoption option, const char *value)
 }
 
 /*
- * No node asks for a login before it shows something. While a node is down, another user of its
- * machine may listen in its place. Without TLS he must not get the password with each question.
+ * Only secrets need a login to be shown. While a node is down, another user of its machine may
+ * listen in its place. Without TLS that user must not get the password with each question.
  */
 static bool needs_login(const struct client_request *request)
 {
-    return text_starts_with(request->url, "https:") || !text_equal(request->method, "GET");
+    return request->with_login || text_starts_with(request->url, "https:") ||
+           !text_equal(request->method, "GET");
 }
 
 static CURLcode set_login(CURL *curl, const struct client_settings *settings)

@@ -38,6 +38,7 @@ struct client_request {
     /* A node that has other names than these does nothing, and answers 421. NULL or empty: any. */
     const char *cluster;
     const char *member;
+    bool with_login;     /* Without it a GET has the login only over HTTPS. */
     uint64_t timeout_ms; /* For the whole exchange. */
     /* It is called about once a second until the answer comes, and may send other requests. NULL:
      * nothing is. */

@@ -11,6 +11,8 @@
 #include "cli/kit/place_sys.h"
 #include "cli/member.h"
 #include "cli/output/visible.h"
+#include "cli/prompt_sys.h"
+#include "conf/secrets.h"
 #include "conf/tree_json.h"
 #include "findings/older.h"
 
@@ -21,6 +23,10 @@
 /* Every address that is learnt names its scheme and port. */
 #define NO_SCHEME "http"
 #define NO_PORT   "8008"
+
+/* How long the node on this machine may need to learn of a change. */
+#define LAG_TRIES   20
+#define LAG_PAUSE_S 0.05
 
 #define URL_SIZE ((size_t)2 * NODES_URL_SIZE)
 
@@ -93,15 +99,34 @@ static enum status join_url(const char *base, const char *path, char url[URL_SIZ
                                   : STATUS_OK;
 }
 
+static bool is_on_this_machine(const char *url)
+{
+    char host[NODES_URL_SIZE];
+    char address[NODES_URL_SIZE];
+
+    return nodes_bare_host(url, host, sizeof host) &&
+           place_find_address(host, address, sizeof address) && place_is_here(address);
+}
+
+/* What a GET has brought. */
+struct reading {
+    struct node *root;
+    char etag[CLIENT_ETAG_SIZE];
+    long code;
+    bool is_masked;
+};
+
 static enum status get(
-    struct ctl *ctl, const char *base, const char *path, struct node **root, char *etag, long *code,
+    struct ctl *ctl, const char *base, const char *path, bool with_login, struct reading *reading,
     struct err *err)
 {
     char url[URL_SIZE];
-    const struct client_request request = {.method = "GET", .url = url, .timeout_ms = CTL_QUERY_MS};
+    const struct client_request request = {
+        .method = "GET", .url = url, .with_login = with_login, .timeout_ms = CTL_QUERY_MS};
     struct client_answer answer = {0};
     enum status status = join_url(base, path, url, err);
 
+    *reading = (struct reading){.root = NULL};
     if (status != STATUS_OK) {
         return status;
     }
@@ -109,15 +134,14 @@ static enum status get(
     if (status != STATUS_OK) {
         goto out;
     }
-    *code = answer.code;
+    reading->code = answer.code;
     if (answer.code != 200) {
         status = ERR(err, REFUSED, "%s: %ld %s", url, answer.code, ctl_answer_text(&answer));
         goto out;
     }
-    if (etag != NULL) {
-        memcpy(etag, answer.etag, sizeof answer.etag);
-    }
-    status = tree_json_parse(&ctl->tree, answer.body, answer.length, root, err);
+    memcpy(reading->etag, answer.etag, sizeof answer.etag);
+    reading->is_masked = answer_code_find(answer.meaning) == ANSWER_MASKED;
+    status = tree_json_parse(&ctl->tree, answer.body, answer.length, &reading->root, err);
     if (status != STATUS_OK) {
         err_add_context(err, "%s", url);
     }
@@ -127,24 +151,82 @@ out:
     return status;
 }
 
+/* False if no node on this machine, other than `base`, answers without masks. */
+static bool get_here(struct ctl *ctl, const char *base, const char *path, struct reading *reading)
+{
+    struct err ignored; /* The masked answer stays. */
+
+    for (uint32_t i = 0; i < ctl->nodes.count; i++) {
+        const char *url = ctl->nodes.urls[i];
+
+        if (!text_equal(url, base) && is_on_this_machine(url) &&
+            get(ctl, url, path, false, reading, &ignored) == STATUS_OK && !reading->is_masked) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The node on this machine comes before the login, so that no secret crosses the network. It may be
+ * a moment behind `base`, or cut off, so its answer counts only if it has the same version. */
+static enum status get_unmasked(
+    struct ctl *ctl, const char *base, const char *path, struct reading *reading, struct err *err)
+{
+    const char *username = ctl->settings.username;
+    enum status status = get(ctl, base, path, false, reading, err);
+
+    for (int tries = 0;
+         status == STATUS_OK && reading->is_masked && !ctl->accepts_masks && tries < LAG_TRIES;
+         tries++) {
+        struct reading own;
+        const bool has_own = get_here(ctl, base, path, &own);
+
+        if (has_own && text_equal(own.etag, reading->etag)) {
+            *reading = own;
+            break;
+        }
+        if (username != NULL && username[0] != '\0') {
+            return get(ctl, base, path, true, reading, err);
+        }
+        if (!has_own || !prompt_pause(LAG_PAUSE_S)) {
+            break;
+        }
+        status = get(ctl, base, path, false, reading, err);
+    }
+    return status;
+}
+
+/* `root` and `etag` stay as they are after a failure. */
+static enum status hand_out(
+    enum status status, const struct reading *reading, struct node **root, char *etag)
+{
+    if (status == STATUS_OK) {
+        *root = reading->root;
+        if (etag != NULL) {
+            memcpy(etag, reading->etag, sizeof reading->etag);
+        }
+    }
+    return status;
+}
+
 enum status ctl_get_at(
     struct ctl *ctl, const char *base, const char *path, struct node **root, char *etag,
     struct err *err)
 {
-    long code = 0;
+    struct reading reading;
 
-    return get(ctl, base, path, root, etag, &code, err);
+    return hand_out(get_unmasked(ctl, base, path, &reading, err), &reading, root, etag);
 }
 
 enum status ctl_get_guarded(
     struct ctl *ctl, const char *base, const char *path, struct node **root, bool *is_forbidden,
     struct err *err)
 {
-    long code = 0;
-    const enum status status = get(ctl, base, path, root, NULL, &code, err);
+    struct reading reading;
+    const enum status status = get(ctl, base, path, false, &reading, err);
 
-    *is_forbidden = code == 403;
-    return status;
+    *is_forbidden = reading.code == 403;
+    return hand_out(status, &reading, root, NULL);
 }
 
 long ctl_health(struct ctl *ctl, const char *base, const char *path)
@@ -164,15 +246,15 @@ long ctl_health(struct ctl *ctl, const char *base, const char *path)
     return code;
 }
 
-enum status ctl_get(
-    struct ctl *ctl, const char *path, struct node **root, char *etag, struct err *err)
+static enum status get_from_any(
+    struct ctl *ctl, const char *path, struct reading *reading, struct err *err)
 {
     enum status status = ERR(err, NOT_FOUND, "no address of a node is known");
     bool was_answered = false;
 
     for (uint32_t i = 0; status != STATUS_OK && i < ctl->nodes.count; i++) {
         struct err one;
-        const enum status result = ctl_get_at(ctl, ctl->nodes.urls[i], path, root, etag, &one);
+        const enum status result = get_unmasked(ctl, ctl->nodes.urls[i], path, reading, &one);
 
         /* A node that says why it cannot answer tells more than one that is down. */
         if (result != STATUS_IO || !was_answered) {
@@ -195,13 +277,27 @@ enum status ctl_get(
     return status;
 }
 
-static bool is_on_this_machine(const char *url)
+enum status ctl_get(
+    struct ctl *ctl, const char *path, struct node **root, char *etag, struct err *err)
 {
-    char host[NODES_URL_SIZE];
-    char address[NODES_URL_SIZE];
+    struct reading reading = {.root = NULL};
 
-    return nodes_bare_host(url, host, sizeof host) &&
-           place_find_address(host, address, sizeof address) && place_is_here(address);
+    return hand_out(get_from_any(ctl, path, &reading, err), &reading, root, etag);
+}
+
+enum status ctl_get_config(struct ctl *ctl, struct node **config, bool *is_masked, struct err *err)
+{
+    struct reading reading = {.root = NULL};
+    const enum status status = get_from_any(ctl, "/config", &reading, err);
+
+    if (is_masked != NULL) {
+        *is_masked = reading.is_masked;
+    } else if (status == STATUS_OK && reading.is_masked) {
+        return ERR(
+            err, REFUSED,
+            "this command needs the whole configuration, but its secrets are masked; " CTL_UNMASK);
+    }
+    return hand_out(status, &reading, config, NULL);
 }
 
 /* NULL if several nodes can be meant. */
@@ -403,10 +499,27 @@ static bool is_untouched(enum status status, const struct client_answer *answer)
     return status == STATUS_IO || is_turned_away(status, answer);
 }
 
+/* Without TLS a secret would cross the network, often only to be turned away there. */
+static struct nodes order_nodes(struct ctl *ctl, const struct ctl_request *request)
+{
+    struct nodes nodes = ctl->nodes;
+
+    if (text_equal(request->path, "/config") && request->body != NULL &&
+        secrets_mask(&ctl->tree, tree_copy(&ctl->tree, request->body))) {
+        for (uint32_t i = ctl->nodes.count; i-- > 0;) {
+            if (is_on_this_machine(ctl->nodes.urls[i])) {
+                nodes_prefer(&nodes, ctl->nodes.urls[i], NO_SCHEME, NO_PORT);
+            }
+        }
+    }
+    return nodes;
+}
+
 enum status ctl_send(
     struct ctl *ctl, const struct ctl_request *request, struct client_answer *answer,
     struct err *err)
 {
+    const struct nodes nodes = order_nodes(ctl, request);
     char *body = NULL;
     enum status status = body_text(request->body, &body, err);
 
@@ -415,9 +528,9 @@ enum status ctl_send(
         goto out;
     }
     status = ERR(err, IO, "no address of a node is known");
-    for (uint32_t i = 0; is_untouched(status, answer) && i < ctl->nodes.count; i++) {
+    for (uint32_t i = 0; is_untouched(status, answer) && i < nodes.count; i++) {
         client_answer_deinit(answer);
-        status = send_one(ctl, ctl->nodes.urls[i], ctl->only_node, request, body, answer, err);
+        status = send_one(ctl, nodes.urls[i], ctl->only_node, request, body, answer, err);
     }
 
 out:

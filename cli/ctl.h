@@ -38,6 +38,7 @@ struct ctl {
     struct client *client;
     const char *scope;     /* Changes are only for the cluster with this name; NULL or "": any. */
     const char *only_node; /* See ctl_choose_own_node(). NULL: any node may take a change. */
+    bool accepts_masks;    /* The command needs no secret of the configuration. See ctl_get(). */
     struct tree tree;      /* It has everything that was parsed or built. */
     struct text text;      /* It collects what will be printed. ctl_print() empties it. */
     char *tree_memory;     /* Owned. */
@@ -62,9 +63,18 @@ MUST_CHECK enum status ctl_configure(
 MUST_CHECK enum status ctl_choose_own_node(struct ctl *ctl, struct node **state, struct err *err);
 
 /* Sends a GET to one node after the other, until one answers 200. `etag` has CLIENT_ETAG_SIZE bytes
- * or is NULL. */
+ * or is NULL. If the node masks secrets, they are asked of the node on this machine, or with the
+ * login. Masks may still remain. Sending them back is safe, because a node never stores one. */
 MUST_CHECK enum status ctl_get(
     struct ctl *ctl, const char *path, struct node **root, char *etag, struct err *err);
+
+/* GET /config, for a command that copies, runs or shows its values. If `is_masked` is NULL, it
+ * fails rather than return masks. */
+MUST_CHECK enum status ctl_get_config(
+    struct ctl *ctl, struct node **config, bool *is_masked, struct err *err);
+
+#define CTL_UNMASK \
+    "run the command as root on a node whose daemon is running, or with the login of the API"
 
 /* Sends a GET to the node at this address, which is the base of a URL. `etag` as above. */
 MUST_CHECK enum status ctl_get_at(

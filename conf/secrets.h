@@ -1,8 +1,9 @@
 /*
- * conf/secrets.h - keeps secrets out of a text that leaves the machine. Pure.
+ * conf/secrets.h - which settings are secrets, and how they are masked. Pure.
  *
- * First hide them in each tree of settings, which also teaches this module their values. Then scrub
- * the whole text, because logs and messages may quote them.
+ * Passwords, commands, variables, parameters with a dot and the texts of unknown keys become stars.
+ * Any other text keeps all but the parts that base/mask.h finds, such as a password in a line of
+ * pg_hba.
  */
 #ifndef PGBATON_CONF_SECRETS_H
 #define PGBATON_CONF_SECRETS_H
@@ -10,6 +11,32 @@
 #include "base/mask.h"
 #include "base/text.h"
 #include "conf/tree.h"
+
+/* --- The cluster's configuration, for callers that may not change it. --- */
+
+/* True if anything was masked. The caller checks tree_full(). */
+bool secrets_mask(struct tree *tree, struct node *config);
+
+/*
+ * Replaces each mask in `config` by the value of `stored` that secrets_mask() shows in this way at
+ * the same place. The items of a list may have moved. `stored` may be NULL. Returns the first mask
+ * that stands for no stored value, or could stand for several; NULL if there is none. The caller
+ * checks tree_full().
+ */
+const struct node *secrets_unmask(
+    struct tree *tree, struct node *config, const struct node *stored);
+
+/* The first value that is exactly what secrets_mask() makes, or NULL. `root` may be NULL. */
+const struct node *secrets_find_mask(const struct node *root);
+
+/* True if this value of a parameter of PostgreSQL would be masked, or a part of it. */
+bool secrets_in_parameter(const char *name, const char *value);
+
+/* --- A text that leaves the machine. ---
+ *
+ * First hide the secrets in each tree of settings, which also teaches this module their values.
+ * Then scrub the whole text, because logs and messages may quote them.
+ */
 
 struct secrets {
     struct tree *tree;   /* Borrowed. The caller checks tree_full() at the end. */

@@ -24,7 +24,7 @@ enum status backup_read_node(struct backup_job *job, bool needs_cluster, struct 
     struct node *config = NULL;
 
     if (this_node_load(ctl->settings.path, &job->node, err) != STATUS_OK ||
-        (ctl_get(ctl, "/config", &config, NULL, err) != STATUS_OK && needs_cluster)) {
+        (ctl_get_config(ctl, &config, NULL, err) != STATUS_OK && needs_cluster)) {
         return err->status;
     }
     job->config = config != NULL ? config : this_node_stored_config(&job->node, &ctl->tree);

@@ -315,6 +315,7 @@ static enum status find_pgbouncers(
     const struct node *names;
     bool has_own = false;
 
+    ctl->accepts_masks = true;
     if (ctl_get(ctl, "/config", &config, NULL, err) != STATUS_OK ||
         read_own_pgbouncer(&ctl->settings, route, &has_own, err) != STATUS_OK) {
         return err->status;

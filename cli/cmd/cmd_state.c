@@ -84,7 +84,7 @@ static int dump(struct ctl *ctl)
     if (ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK ||
         ctl_get(ctl, "/state", &state, NULL, &err) != STATUS_OK ||
         ctl_get(ctl, "/history", &history, NULL, &err) != STATUS_OK ||
-        ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
+        ctl_get_config(ctl, &config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     (void)tree_remove(config, CLUSTER_NOTE_KEY);
@@ -229,7 +229,7 @@ static int keep_own_archive(struct ctl *ctl, struct node *wanted)
     struct node *config = NULL;
     struct err err;
 
-    if (ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
+    if (ctl_get_config(ctl, &config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     ours = node_text(tree_get(config, keys[0]));

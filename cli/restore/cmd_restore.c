@@ -150,7 +150,7 @@ static const struct node *find_config(const struct restore *restore)
     struct node *config = NULL;
     struct err none;
 
-    return restore->cluster != NULL && ctl_get(ctl, "/config", &config, NULL, &none) == STATUS_OK
+    return restore->cluster != NULL && ctl_get_config(ctl, &config, NULL, &none) == STATUS_OK
                ? config
                : this_node_stored_config(&restore->node, &ctl->tree);
 }

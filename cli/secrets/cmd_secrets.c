@@ -54,7 +54,7 @@ static enum status load_node(struct secret_job *secrets, struct err *err)
         return ERR(err, INVALID, "the settings have errors; `" CTL_NAME " check` names them");
     }
     node->postgresql = node->file.conf.postgresql;
-    if (ctl_get(secrets->ctl, "/config", &config, NULL, &silent) == STATUS_OK) {
+    if (ctl_get_config(secrets->ctl, &config, NULL, &silent) == STATUS_OK) {
         this_node_apply(node, config);
     } else {
         this_node_apply(node, this_node_stored_config(node, &secrets->ctl->tree));

@@ -134,6 +134,7 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     int64_t limit_ms = waits ? WAIT_MS : 0;
 
+    ctl->accepts_masks = true;
     if (!call.ok || call.count > 1) {
         return ctl_call_usage(&call, "ok-to-stop [OPTION]... [MEMBER]");
     }

@@ -172,7 +172,7 @@ static int call_roll(void *argument)
         return CTL_FAILED;
     }
     if (ctl_cluster(job->ctl, NULL, &cluster, &err) != STATUS_OK ||
-        ctl_get(job->ctl, "/config", &config, NULL, &err) != STATUS_OK) {
+        ctl_get_config(job->ctl, &config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     job->node.config = config;

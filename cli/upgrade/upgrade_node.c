@@ -145,7 +145,7 @@ int upgrade_node_ask(struct upgrade_node *node, const char *scope)
 
     text_init(&text, json, sizeof json);
     if (ctl_cluster(node->ctl, scope, &cluster, &err) != STATUS_OK ||
-        ctl_get(node->ctl, "/config", &config, NULL, &err) != STATUS_OK ||
+        ctl_get_config(node->ctl, &config, NULL, &err) != STATUS_OK ||
         ctl_get(node->ctl, "/history", &history, NULL, &err) != STATUS_OK ||
         tree_json_print(history, 0, &text, &err) != STATUS_OK) {
         return ctl_fail(&err);

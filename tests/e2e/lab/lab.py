@@ -515,7 +515,7 @@ class Lab:
         `timeout` is that of the answer, once somebody has taken the connection.
         """
         headers = {}
-        if auth and method not in ("GET", "HEAD", "OPTIONS"):
+        if auth and (method not in ("GET", "HEAD", "OPTIONS") or path == "/config"):
             token = base64.b64encode(f"{API_USER}:{API_PASSWORD}".encode()).decode()
             headers["Authorization"] = f"Basic {token}"
         with contextlib.closing(self.http(name, timeout)) as connection:

@@ -1,0 +1,198 @@
+/* Who sees the secrets of the configuration, and what a mask means in a change. */
+#include "tests/lib/test.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/auth.h"
+#include "api/route.h"
+#include "tests/fake/api_node.h"
+
+#define LDAP(password) "\"host all all all ldap ldapserver=a ldapbindpasswd=" password "\""
+#define REJECT         "\"host all guest all reject\""
+#define HBA(lines)     "{\"postgresql\": {\"pg_hba\": [" lines "]}}"
+#define WHOLE(command, secret, password)                                                \
+    "{\"ttl\": 5, \"slots\": {\"cdc_key\": {\"type\": \"physical\"}}, \"postgresql\": " \
+    "{\"parameters\": {\"work_mem\": \"8MB\", \"archive_command\": " command            \
+    ", \"app.jwt_secret\": " secret ", \"app.limit\": 7}, \"pg_hba\": [" LDAP(password) "]}}"
+#define STORED WHOLE("\"push KEY\"", "4711", "one")
+#define MASKED WHOLE("\"*****\"", "\"*****\"", "*****")
+
+static struct api_node node;
+static struct api *api;
+static struct api_answer answer;
+static struct api_action action;
+
+static int set_up(void **state)
+{
+    (void)state;
+    api_node_init(&node);
+    for (size_t i = 0; i < ARRAY_SIZE(node.cluster.members); i++) {
+        node.cluster.members[i].level = CLUSTER_LEVEL_SAFE_DEFAULTS;
+    }
+    api_node_set_config(&node, STORED);
+    api = api_create(&api_node_ops, &node, &node.conf);
+    answer = (struct api_answer){0};
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    free(answer.body);
+    api_destroy(api);
+    return 0;
+}
+
+/* Returns the body of the answer. After a change that is the configuration to be stored. */
+static const char *call(const char *method, const char *path, const char *body, bool sees_secrets)
+{
+    const struct api_call api_call = {
+        .route = route_find(method, path),
+        .path = path,
+        .body = body,
+        .body_bytes = strlen(body),
+        .has_body = true,
+        .sees_secrets = sees_secrets,
+    };
+
+    free(answer.body);
+    api_handle(api, &api_call, &answer, &action);
+    return answer.body;
+}
+
+static const char *change(const char *method, const char *body)
+{
+    return call(method, "/config", body, false);
+}
+
+static void assert_refused(const char *body, const char *place)
+{
+    static const char *const methods[] = {"PUT", "PATCH"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(methods); i++) {
+        assert_true(text_starts_with(change(methods[i], body), place));
+        assert_non_null(strstr(answer.body, "specify the real value"));
+        assert_int_equal(answer.code, 400);
+        assert_int_equal(action.kind, API_ACTION_NONE);
+    }
+}
+
+static void test_only_a_caller_with_rights_sees_the_secrets(void **state)
+{
+    (void)state;
+    assert_string_equal(call("GET", "/config", "", false), MASKED);
+    assert_int_equal(answer.meaning, ANSWER_MASKED);
+    assert_string_equal(call("GET", "/config", "", true), STORED);
+    assert_int_equal(answer.meaning, ANSWER_PLAIN);
+    api_node_set_config(&node, "{\"ttl\": 7}");
+    assert_string_equal(call("GET", "/config", "", false), "{\"ttl\": 7}");
+    assert_int_equal(answer.meaning, ANSWER_PLAIN);
+}
+
+static void test_the_rights_are_those_for_a_change_or_those_of_root_on_a_node(void **state)
+{
+    const struct auth_rules none = {.username = NULL};
+    const struct auth_rules login = {.username = "admin", .password = "right"};
+    const struct auth_caller stranger = {.has_login = true, .username = "admin", .password = "x"};
+    const struct auth_caller admin = {.has_login = true, .username = "admin", .password = "right"};
+    const struct auth_caller root = {.local = true};
+    const struct auth_caller browser = {.local = true, .page = AUTH_PAGE_FOREIGN};
+
+    (void)state;
+    assert_true(auth_sees_secrets(&none, &root) && auth_sees_secrets(&login, &root));
+    assert_true(auth_sees_secrets(&login, &admin));
+    assert_false(auth_sees_secrets(&login, &stranger) || auth_sees_secrets(&none, &admin));
+    assert_false(auth_sees_secrets(&none, &browser) || auth_sees_secrets(&login, &browser));
+}
+
+static void test_no_mask_is_handed_out_while_a_member_would_store_it(void **state)
+{
+    (void)state;
+    node.cluster.members[1].level = CLUSTER_LEVEL_SAFE_DEFAULTS - 1;
+    assert_string_equal(call("GET", "/config", "", false), STORED);
+    node.view.config_may_be_old = true;
+    assert_string_equal(call("GET", "/config", "", false), MASKED);
+}
+
+static void test_a_mask_keeps_the_stored_value(void **state)
+{
+    (void)state;
+    assert_string_equal(change("PUT", MASKED), STORED);
+    assert_int_equal(action.kind, API_ACTION_NONE);
+    assert_string_equal(change("PATCH", MASKED), STORED);
+    assert_int_equal(action.kind, API_ACTION_NONE);
+    (void)change("PUT", WHOLE("\"push NEW\"", "\"*****\"", "*****"));
+    assert_string_equal(action.command.config, WHOLE("\"push NEW\"", "4711", "one"));
+    assert_string_equal(
+        change("PUT", HBA(REJECT ", " LDAP("*****"))), HBA(REJECT ", " LDAP("one")));
+}
+
+static void test_a_mask_that_matches_no_stored_value_is_refused(void **state)
+{
+    (void)state;
+    assert_refused(
+        "{\"postgresql\": {\"parameters\": {\"app.other\": \"*****\"}}}",
+        "postgresql.parameters.app.other: ");
+    assert_refused(
+        "{\"postgresql\": {\"parameters\": {\"work_mem\": \"*****\"}}}",
+        "postgresql.parameters.work_mem: ");
+    assert_refused(
+        "{\"postgresql\": {\"parameters\": {\"archive_command\": \"***** && true\"}}}",
+        "postgresql.parameters.archive_command: ");
+    assert_refused("{\"ours\": [{\"token\": \"*****\"}]}", "ours[0].token: ");
+    assert_refused(HBA(REJECT ", " LDAP("***** ldaptls=1")), "postgresql.pg_hba[1]: ");
+    node.cluster.config_size = 0;
+    assert_non_null(strstr(change("PUT", MASKED), "specify the real value"));
+}
+
+static void test_lines_that_look_alike_keep_their_order_and_number(void **state)
+{
+    (void)state;
+    api_node_set_config(&node, HBA(LDAP("one") ", " LDAP("two")));
+    assert_string_equal(
+        change("PUT", HBA(LDAP("*****") ", " REJECT ", " LDAP("*****"))),
+        HBA(LDAP("one") ", " REJECT ", " LDAP("two")));
+    assert_refused(HBA(LDAP("*****")), "postgresql.pg_hba[0]: ");
+}
+
+static void test_stars_that_are_no_mask_are_stored(void **state)
+{
+    static const char comment[] = HBA("\"# ***** clients *****\", " REJECT);
+    static const char own[] = "{\"banner\": \"a ***** b\", \"ttl\": 5}";
+
+    (void)state;
+    assert_string_equal(change("PUT", comment), comment);
+    api_node_set_config(&node, "{\"banner\": \"a ***** b\"}");
+    assert_string_equal(change("PATCH", "{\"ttl\": 5}"), own);
+}
+
+static void test_a_value_that_waits_for_a_restart_is_masked_too(void **state)
+{
+    (void)state;
+    text_copy_cut(
+        node.facts.pending_restart_reason, sizeof node.facts.pending_restart_reason,
+        "{\"vault.root\": {\"old_value\": \"KEY-1\", \"new_value\": \"KEY-2\"},"
+        " \"vault.workers\": {\"old_value\": \"31\", \"new_value\": \"32\"}}");
+    assert_null(strstr(call("GET", "/patroni", "", false), "KEY"));
+    assert_non_null(strstr(answer.body, "\"new_value\": \"*****\""));
+    assert_non_null(strstr(answer.body, "\"new_value\": \"32\""));
+}
+
+#define CASE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(test_only_a_caller_with_rights_sees_the_secrets),
+        CASE(test_the_rights_are_those_for_a_change_or_those_of_root_on_a_node),
+        CASE(test_no_mask_is_handed_out_while_a_member_would_store_it),
+        CASE(test_a_mask_keeps_the_stored_value),
+        CASE(test_a_mask_that_matches_no_stored_value_is_refused),
+        CASE(test_lines_that_look_alike_keep_their_order_and_number),
+        CASE(test_stars_that_are_no_mask_are_stored),
+        CASE(test_a_value_that_waits_for_a_restart_is_masked_too),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
