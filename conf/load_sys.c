@@ -456,7 +456,8 @@ static void check_authority(const struct node *secret, struct problems *problems
 }
 
 /* The checks that need a library, or a look at this machine. */
-static void check_more(const struct conf *conf, enum conf_check check, struct problems *problems)
+static void check_more(
+    const struct conf *conf, enum conf_check check, bool may_begin, struct problems *problems)
 {
     const uint32_t first = problems->count;
     bool is_blank;
@@ -476,15 +477,14 @@ static void check_more(const struct conf *conf, enum conf_check check, struct pr
     if (check == CONF_CHECK_STRICT) {
         problems_refuse_mistakes(problems, first);
     }
-    /* These mistakes are not refused: a node that joins or is adopted cannot choose its passwords.
-     */
-    sample_passwords_check(conf, is_blank && check == CONF_CHECK_STRICT, problems);
+    /* Its mistakes stay mistakes: a node that joins or is adopted cannot choose passwords. */
+    sample_passwords_check(conf, is_blank && may_begin, problems);
 }
 
 /* `file->tree` says afterwards whether the memory was too small. */
 static enum status load_into(
     struct conf_file *file, size_t memory_bytes, const char *path, const char *const *environment,
-    enum conf_check check, struct problems *problems)
+    enum conf_check check, bool may_begin, struct problems *problems)
 {
     const uint32_t errors_before = problems->error_count;
     struct loader loader = {.tree = &file->tree, .check = check, .problems = problems};
@@ -502,7 +502,7 @@ static enum status load_into(
     /* With a file missing, complaints about missing settings would only mislead. */
     if (status == STATUS_OK && !tree_full(&file->tree)) {
         conf_read(&file->conf, &file->tree, loader.root, path, check, problems);
-        check_more(&file->conf, check, problems);
+        check_more(&file->conf, check, may_begin, problems);
     }
     if (status == STATUS_OK && problems->error_count > errors_before) {
         status = STATUS_INVALID;
@@ -515,22 +515,31 @@ static enum status load_into(
     return status;
 }
 
-enum status conf_load(
+/* `may_begin`: for all that the caller knows, these settings are for a new cluster. */
+static enum status load(
     struct conf_file *file, const char *path, const char *const *environment, enum conf_check check,
-    struct problems *problems)
+    bool may_begin, struct problems *problems)
 {
     const struct problems before = *problems;
-    enum status status = load_into(file, FIRST_MEMORY_BYTES, path, environment, check, problems);
+    enum status status =
+        load_into(file, FIRST_MEMORY_BYTES, path, environment, check, may_begin, problems);
 
     if (tree_full(&file->tree)) {
         conf_unload(file);
         *problems = before;
-        status = load_into(file, CONF_MEMORY_BYTES, path, environment, check, problems);
+        status = load_into(file, CONF_MEMORY_BYTES, path, environment, check, may_begin, problems);
     }
     if (status != STATUS_OK) {
         conf_unload(file);
     }
     return status;
+}
+
+enum status conf_load(
+    struct conf_file *file, const char *path, const char *const *environment, enum conf_check check,
+    struct problems *problems)
+{
+    return load(file, path, environment, check, false, problems);
 }
 
 void conf_unload(struct conf_file *file)
@@ -622,7 +631,7 @@ static enum status load_to_validate(
     enum status status = STATUS_OK;
 
     if (!was_member(path, environment)) {
-        return conf_load(file, path, environment, CONF_CHECK_STRICT, problems);
+        return load(file, path, environment, CONF_CHECK_STRICT, true, problems);
     }
     status = conf_load(file, path, environment, CONF_CHECK_START, problems);
     if (status == STATUS_OK) {
