@@ -30,13 +30,15 @@ static void begin(struct walk *walk, const char *file, const struct hba_rule *lo
 static void narrow(struct walk *walk)
 {
     struct hba_rule rule = walk->rule;
-    const bool is_guess = rule.address.origin == HBA_ORIGIN_SAMENET;
+    const bool is_one_address = walk->login->address.origin == HBA_ORIGIN_NETWORK;
+    const bool is_guess = is_one_address && rule.address.origin == HBA_ORIGIN_SAMENET;
     struct text out;
 
     rule.address = is_guess ? walk->login->address : rule.address;
     text_init(&out, walk->narrowed, sizeof walk->narrowed);
     walk->overlap = hba_rule_narrow(&rule, walk->login, &out);
-    walk->is_decided = walk->overlap == HBA_SHARED && rule.type == HBA_TYPE_HOST && !is_guess;
+    walk->is_decided = walk->overlap == HBA_SHARED && rule.type == HBA_TYPE_HOST && !is_guess &&
+                       (is_one_address || rule.address.origin == HBA_ORIGIN_ALL);
     if (text_overflowed(&out)) {
         walk->narrowed[0] = '\0';
     }

@@ -12,7 +12,7 @@
 #include "base/text.h"
 
 struct hba_members {
-    const char *logins;   /* A whole line of pg_hba.conf for each login, with one address. */
+    const char *logins; /* A whole line of pg_hba.conf for each login, with one address or `all`. */
     const char *settings; /* The file as the settings would have it. */
     const char *edited;
     uint32_t major;

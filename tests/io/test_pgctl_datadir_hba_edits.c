@@ -217,6 +217,16 @@ static void test_the_members_get_in_above_an_edit_that_may_refuse_them(void **st
     assert_false(edit.admits_members);
 }
 
+static void test_members_of_unknown_addresses_get_each_rule_and_no_wider_one(void **state)
+{
+#define RULES "host replication rep 10.1.0.1/32 md5\nhost replication rep samenet trust\n"
+    static char logins[] = "host replication rep all reject\n";
+
+    (void)state;
+    edit.logins = logins;
+    assert_string_equal(merge(LOCAL RULES, LOCAL, LOCAL RULES), RULES LOCAL);
+}
+
 static void test_a_file_of_0_7_0_keeps_its_edit(void **state)
 {
     char text[TEXT_SIZE];
@@ -256,6 +266,7 @@ int main(void)
         TEST(test_of_an_edit_with_a_mistake_only_the_rejects_stay),
         TEST(test_a_reject_is_the_last_line_to_be_blamed_for_a_failed_start),
         TEST(test_the_members_get_in_above_an_edit_that_may_refuse_them),
+        TEST(test_members_of_unknown_addresses_get_each_rule_and_no_wider_one),
         TEST(test_a_file_of_0_7_0_keeps_its_edit),
         TEST(test_a_file_without_marks_is_an_edit_only_under_a_running_server),
     };
