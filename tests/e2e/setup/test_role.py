@@ -113,6 +113,39 @@ def test_a_cluster_is_new_only_if_the_other_machines_were_never_used(tmp_path):
         assert role.decision() == "joins"
 
 
+def test_a_new_cluster_gets_an_authority_and_verifies_when_the_inventory_asks(tmp_path):
+    def task(expected, **variables):
+        checks = ["pgbaton_tls_settings.tls | default({}) == expected",
+                  "pgbaton_wants_tls == (expected | length > 0)", "not pgbaton_lacks_certificates"]
+        return {"assert": {"that": checks},
+                "vars": {"expected": expected, "pgbaton_is_new": False, "pgbaton_down": [],
+                         "pgbaton_up": ["localhost"]} | variables}
+
+    def note(**facts):
+        return {"set_fact": facts}
+
+    verifies = {"authority_secret": "key"}
+    encrypts = verifies | {"verify": False}
+    role = ROOT / "deploy/ansible/roles/pgbaton"
+    play = {"hosts": "localhost", "gather_facts": False, "vars": {}, "tasks": [
+        {"assert": {"that": "pgbaton_wants_tls"}, "vars": task({}, pgbaton_is_new=True)["vars"]},
+        note(pgbaton_had={"name": "n1"}), task({}),
+        note(pgbaton_had={"tls": verifies}), task(verifies),
+        task(encrypts, pgbaton_is_new=True), task(verifies, pgbaton_is_new=True, pgbaton_tls=True),
+        note(pgbaton_had={"tls": encrypts}), task(encrypts), task(encrypts, pgbaton_down=["n2"]),
+        task(verifies, pgbaton_tls=True)]}
+    for name in "defaults", "vars":
+        play["vars"] |= yaml.safe_load((role / name / "main.yml").read_text())
+    play["vars"]["pgbaton_plain"] = {"postgresql": {"pg_hba": []}}
+    (tmp_path / "play.yml").write_text(yaml.safe_dump([play]))
+    done = subprocess.run(
+        ["ansible-playbook", "play.yml"], cwd=tmp_path,
+        env={"PATH": "/usr/bin:/bin", "HOME": str(tmp_path), "LC_ALL": "C.UTF-8"},
+        stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=3 * PATIENCE,
+        check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_two_primaries_with_one_name_are_wrong():
     with BareLab() as lab:
         lab.start()

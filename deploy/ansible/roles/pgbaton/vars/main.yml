@@ -51,7 +51,7 @@ pgbaton_only_encrypts: >-
 pgbaton_lacks_certificates: >-
   {{ pgbaton_wants_tls and (
      pgbaton_all_had | rejectattr('tls.authority_secret', 'defined') | rejectattr('tls.authority_secret_file', 'defined') | list | length > 0 or
-     pgbaton_down | length > 0 and pgbaton_all_had | selectattr('tls.verify', 'defined') | list | length > 0) }}
+     pgbaton_down | length > 0 and not pgbaton_only_encrypts and pgbaton_all_had | selectattr('tls.verify', 'defined') | list | length > 0) }}
 pgbaton_verifies: "{{ not pgbaton_lacks_certificates }}"
 pgbaton_tls_settings: >-
   {{ {} | combine(
