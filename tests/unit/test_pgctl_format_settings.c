@@ -239,10 +239,24 @@ static void test_one_line_becomes_a_comment(void **state)
     assert_false(settings_comment_out(file, 5, fresh()));
 }
 
+static void test_taking_back_alter_system_keeps_the_present_lines_for_tls(void **state)
+{
+    char bytes[256];
+    struct text text;
+
+    (void)state;
+    text_init(&text, bytes, sizeof bytes);
+    settings_take_back(
+        "ssl = 'off'\nwork_mem = '1MB'", "work_mem = '2MB'\nSSL = 'on'\nssl_crl_file = 'crl'\n",
+        &text);
+    assert_string_equal(bytes, "work_mem = '1MB'\nSSL = 'on'\nssl_crl_file = 'crl'\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_recovery_settings_are_taken_out_and_nothing_else),
+        cmocka_unit_test(test_taking_back_alter_system_keeps_the_present_lines_for_tls),
         cmocka_unit_test(test_whatever_the_daemon_sets_is_removed),
         cmocka_unit_test(test_a_file_for_another_node_names_no_places),
         cmocka_unit_test(test_a_file_without_recovery_settings_stays_as_it_is),

@@ -1,6 +1,7 @@
 """TLS in a cluster from a minimal file, and certificates that PostgreSQL cannot load."""
 
 import json
+import ssl
 import subprocess
 
 import pytest
@@ -146,6 +147,26 @@ def test_a_broken_renewal_is_reported_and_no_fallback_gives_up_tls():
 
         certificate.write_text("damaged")
         lab.wait_for(lambda: warns(lab), "a warning without a reload")
+
+
+def test_a_broken_key_of_alter_system_or_of_the_api_is_reported():
+    with AlwaysBareLab(names=("n1",), dcs={"ttl": 10}) as lab:
+        node = lab.node("n1")
+        certificate, key = make_pair(node.home, "node")
+        node.change_settings({"restapi": {"certfile": str(certificate), "keyfile": str(key)},
+                              "ctl": {"insecure": True}})
+        lab.tls = ssl._create_unverified_context()
+        lab.start()
+        lab.wait_for(lambda: lab.try_sql("n1", "SELECT 1"), "the server")
+        for name, value in ("ssl_cert_file", certificate), ("ssl_key_file", key), ("ssl", "on"):
+            lab.sql("n1", f"ALTER SYSTEM SET {name} = '{value}'")
+        assert reload(lab, "n1").returncode == 0
+        lab.wait_for(lambda: lab.sql("n1", SESSION) == [(True,)], "TLS")
+        key.write_text("damaged")
+        done = reload(lab, "n1")
+        assert done.returncode == 1 and str(key) in done.stdout, done
+        lab.wait_for(lambda: warns(lab, "reload_failed"), "the warning for the API")
+        lab.wait_for(lambda: warns(lab), "the warning for PostgreSQL")
 
 
 def test_a_postgresql_without_ssl_starts_all_the_same():
