@@ -160,9 +160,11 @@ static bool take(struct mask_scan *scan, const char *from, const char *to)
     return scan->length > 0;
 }
 
+/* "name: value" counts only after a line break, because a message may begin with the name of a
+ * variable as its place. */
 struct mask_scan mask_begin(const char *text)
 {
-    return (struct mask_scan){.at = text, .begins_line = true};
+    return (struct mask_scan){.at = text};
 }
 
 bool mask_next(struct mask_scan *scan)

@@ -48,7 +48,7 @@ static void test_a_finding_has_none_and_keeps_its_own_words(void **state)
     assert_non_null(strstr(finding.remedy, "postgresql.auto.conf.refused"));
 }
 
-static void test_the_reason_after_the_name_of_a_file_stays(void **state)
+static void test_the_reason_after_the_name_of_a_file_or_variable_stays(void **state)
 {
     static const char message[] = "could not read \"/run/secrets/raft.password\": no such file";
 
@@ -56,6 +56,8 @@ static void test_the_reason_after_the_name_of_a_file_stays(void **state)
     log_set_sink(on_log);
     log_error("%s", message);
     assert_string_equal(logged, message);
+    log_warning("PATRONI_SUPERUSER_PASSWORD: has quotes around it");
+    assert_true(text_ends_with(logged, "has quotes around it"));
 }
 
 int main(void)
@@ -63,7 +65,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_log_and_an_event_have_no_quoted_password),
         cmocka_unit_test(test_a_finding_has_none_and_keeps_its_own_words),
-        cmocka_unit_test(test_the_reason_after_the_name_of_a_file_stays),
+        cmocka_unit_test(test_the_reason_after_the_name_of_a_file_or_variable_stays),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
