@@ -21,6 +21,7 @@
 #include "conf/pgparams.h"
 #include "conf/read.h"
 #include "conf/role.h"
+#include "conf/secrets.h"
 #include "conf/tls.h"
 
 #define RAFT_PASSWORD_LEAST 16 /* Characters. */
@@ -982,6 +983,14 @@ static void replace_loopback(struct conf *conf, struct problems *problems)
 static void check_first_settings(
     const struct conf *conf, struct tree *tree, struct problems *problems)
 {
+    const struct node *mask = secrets_find_mask(conf->bootstrap.dcs);
+
+    if (mask != NULL) {
+        problem_error(
+            problems, mask,
+            MASK_STARS " masks a secret; specify the real value, which `sudo pgbatonctl "
+                       "show-config` shows on a node of the cluster that it comes from");
+    }
     check_bootstrap(conf, problems);
     if (conf->bootstrap.dcs != NULL) {
         struct conf_dynamic dynamic;
