@@ -15,6 +15,7 @@
 #include "cli/provision/member_addresses.h"
 #include "cli/setup/from_server.h"
 #include "conf/hba.h"
+#include "conf/secrets.h"
 #include "conf/tree_json.h"
 
 struct invitation {
@@ -113,6 +114,9 @@ static enum status let_in(
             err, REFUSED,
             "pg_hba comes from the settings files, or from pg_hba_primary. Put the lines above at "
             "its top, for each node. Then reload, and run this command again");
+    }
+    if (secrets_find_mask(config) != NULL) {
+        return ERR(err, REFUSED, "the secrets of the configuration are masked; " CTL_UNMASK);
     }
     server_put(ctl, job->offer, SERVER_OFFERED "postgresql", tree_get(config, "postgresql"));
     server_put(
