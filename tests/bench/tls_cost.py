@@ -18,9 +18,9 @@ STREAMS = ("SELECT ssl FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)"
 
 
 class SelfSignedLab(systems.QuorumLab):
-    dcs = systems.QuorumLab.dcs | {"self_signed_tls": True}
+    dcs = systems.QuorumLab.dcs | {"self_signed_tls": "true"}
 
-    def stream_with(self, sslmode):
+    def stream_with(self, sslmode: str) -> None:
         for node in self.nodes.values():
             node.change_settings(
                 {"postgresql": {"authentication": {"replication": {"sslmode": sslmode}}}})
@@ -28,13 +28,13 @@ class SelfSignedLab(systems.QuorumLab):
         wanted = [(sslmode == "require",)] * (len(self.nodes) - 1)
         self.wait_for(lambda: self.try_sql(None, STREAMS) == wanted, f"sslmode={sslmode}")
 
-    def run_pgbench(self, *options):
+    def run_pgbench(self, *options: str) -> str:
         target = lab.dsn(self.nodes[self.wait_for_primary()].address) + " sslmode=disable"
         with self.net.inside("client"):
-            return lab.net.run(str(lab.POSTGRES_PROGRAMS / "pgbench"), *options, target)
+            return str(lab.net.run(str(lab.POSTGRES_PROGRAMS / "pgbench"), *options, target))
 
 
-def main(words):
+def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="bench.py --tls", description=__doc__)
     parser.add_argument("--turns", type=int, default=8, help="of each kind (default 8)")
     parser.add_argument("--seconds", type=int, default=8, help="of each turn (default 8)")
@@ -42,7 +42,7 @@ def main(words):
     if min(options.turns, options.seconds) < 1:
         parser.error("--turns and --seconds must be at least 1")
     print(machine.describe(), flush=True)
-    rates = {kind: [] for kind in MODES}
+    rates: dict[str, list[float]] = {kind: [] for kind in MODES}
     with SelfSignedLab() as cluster:
         cluster.start()
         cluster.wait_until_ready()
@@ -53,7 +53,7 @@ def main(words):
                 cluster.stream_with(MODES[kind])
                 cluster.checkpoint()
                 said = cluster.run_pgbench("-c4", f"-T{options.seconds}")
-                rates[kind].append(float(re.search(r"tps = (\S+)", said)[1]))
+                rates[kind].append(float(re.findall(r"tps = (\S+)", said)[0]))
     for kind, found in rates.items():
         print(f"{kind}: median {statistics.median(found):.0f} transactions a second "
               f"({min(found):.0f} to {max(found):.0f})")
