@@ -1,6 +1,5 @@
 #include "base/mask.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
@@ -16,7 +15,8 @@ static void copy_lower(char name[NAME_SIZE], const char *from, size_t length)
     const size_t skipped = length < NAME_SIZE ? 0 : length - NAME_SIZE + 1;
 
     for (size_t i = skipped; i < length; i++) {
-        name[i - skipped] = (char)tolower((unsigned char)from[i]);
+        name[i - skipped] =
+            (char)(from[i] >= 'A' && from[i] <= 'Z' ? from[i] - 'A' + 'a' : from[i]);
     }
     name[length - skipped] = '\0';
 }
