@@ -195,7 +195,6 @@ def test_no_planted_secret_can_be_found(set_up):
             plant_in_a_mistake(lab, old)
             ask_the_routes("after the restore")
             places["support"] = support(lab, old) | support(lab, new)
-            assert ROW.encode() in b"".join(support(lab, old, "--full-logs").values())
 
         lab.outside(new, "/var/lib/control.gz").write_bytes(gzip.compress(CONTROL.encode()))
         places["files"] = planted.files(lab)
@@ -210,4 +209,5 @@ def test_no_planted_secret_can_be_found(set_up):
                  if mark != CONTROL]
         assert not leaks, "\n".join(leaks)
         assert [kind for kind in found if CONTROL not in found[kind]] == []
+        assert ROW.encode() in b"".join(support(lab, old, "--full-logs").values())
         assert_masks_are_safe(lab)
