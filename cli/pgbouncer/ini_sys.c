@@ -63,6 +63,7 @@ static void print_ini(const struct pooling *job, struct text *ini)
         "auth_dbname = " POOLER_DATABASE "\n"
         "auth_query = SELECT username, secret FROM " POOLER_ROLE ".lookup($1)\n"
         "pool_mode = transaction\n"
+        "server_reset_query_always = 1\n"
         "max_prepared_statements = 200\n"
         "ignore_startup_parameters = extra_float_digits\n"
         "max_client_conn = 10000\n",

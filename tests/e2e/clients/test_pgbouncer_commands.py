@@ -132,6 +132,18 @@ def test_one_busy_database_takes_what_the_idle_ones_leave(site):
     assert site.sql("SHOW max_connections") == "100"
 
 
+def test_no_client_gets_the_statement_or_the_settings_of_another(site):
+    with contextlib.closing(site.connect("n2", "app1")) as first, \
+            contextlib.closing(site.connect("n2", "app1")) as second:
+        first.autocommit = second.autocommit = True
+        first.cursor().execute("PREPARE mine AS SELECT 'first'; SET search_path = first")
+        with second.cursor() as cursor:
+            with pytest.raises(psycopg2.DatabaseError, match='"mine" does not exist'):
+                cursor.execute("EXECUTE mine")
+            cursor.execute("SHOW search_path")
+            assert cursor.fetchone() != ("first",)
+
+
 def test_ok_to_stop_names_the_clients_and_still_says_yes(site):
     def ask(words=""):
         said = site.ctl(f"ok-to-stop --wait {words}", "n2")

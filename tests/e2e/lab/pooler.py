@@ -43,6 +43,7 @@ auth_file = {folder}/userlist.txt
 auth_user = pgbaton_pooler
 auth_dbname = postgres
 auth_query = SELECT username, secret FROM pgbaton_pooler.lookup($1)
+server_reset_query_always = 1
 server_connect_timeout = 2
 server_login_retry = 0.1
 tcp_keepidle = 1
