@@ -378,7 +378,8 @@ uint32_t raft_strangers(const struct raft *raft, struct raft_stranger *strangers
         /* What it said long ago may be about a store that it has lost since. */
         if (!raft_peer_is_fresh(raft, peer) ||
             (member != NULL && member->incarnation == peer->incarnation) ||
-            (peer->cluster_id != 0 && peer->cluster_id != raft->hard.cluster_id)) {
+            (peer->cluster_id != 0 && raft->hard.cluster_id != 0 &&
+             peer->cluster_id != raft->hard.cluster_id)) {
             continue;
         }
         strangers[count] = (struct raft_stranger){

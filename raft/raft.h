@@ -452,7 +452,7 @@ struct raft_peer_view {
 bool raft_peer_view(const struct raft *raft, uint64_t id, struct raft_peer_view *view);
 
 /* Nodes that said HELLO in the last seconds and are not in the newest membership with their present
- * incarnation. Nodes of other clusters are left out. */
+ * incarnation. A node that has a cluster leaves out those of other clusters. */
 struct raft_stranger {
     struct raft_member member;
     uint64_t heard_ms;

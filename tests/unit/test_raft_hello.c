@@ -271,6 +271,23 @@ static void test_strangers_are_those_who_speak_and_are_not_members(void **state)
     raft_solo_destroy(solo);
 }
 
+/* The daemon connects to strangers. Without that it could not answer a member that it does not
+ * list. */
+static void test_a_node_without_a_cluster_knows_no_other_cluster(void **state)
+{
+    const struct raft_loaded loaded = {.hard = {.incarnation = raft_solo_incarnation(0)}};
+    struct raft_solo *solo = raft_solo_create_loaded(&loaded, 1);
+    struct raft_message hello = raft_solo_message(solo, 2, RAFT_HELLO, 0);
+    struct raft_stranger strangers[4];
+
+    (void)state;
+    hello.cluster_id = SOLO_CLUSTER;
+    raft_solo_receive(solo, &hello);
+    assert_int_equal(raft_strangers(solo->raft, strangers, 4), 1);
+    assert_int_equal(strangers[0].member.id, raft_solo_id(2));
+    raft_solo_destroy(solo);
+}
+
 static void test_a_hello_that_cannot_be_is_dropped(void **state)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
@@ -341,6 +358,7 @@ int main(void)
         cmocka_unit_test(test_in_the_end_one_whose_log_is_ahead_will_do),
         cmocka_unit_test(test_who_is_silent_is_greeted),
         cmocka_unit_test(test_strangers_are_those_who_speak_and_are_not_members),
+        cmocka_unit_test(test_a_node_without_a_cluster_knows_no_other_cluster),
         cmocka_unit_test(test_a_hello_that_cannot_be_is_dropped),
         cmocka_unit_test(test_strangers_are_bounded),
         cmocka_unit_test(test_who_is_taken_for_its_old_self_says_who_it_is),

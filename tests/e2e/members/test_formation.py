@@ -106,6 +106,27 @@ def test_the_first_node_of_a_grown_cluster_never_forms_another_one():
         assert recorded(lab, gone) == hosts(lab, *lab.nodes)
 
 
+@pytest.mark.long
+def test_the_youngest_node_of_a_grown_cluster_recovers_it_beside_two_emptied_ones():
+    with QuickStartLab(names=("n1",), outsiders=("n2", "n3")) as lab:
+        grow(lab)
+        lab.sql("n1", "CREATE TABLE kept AS SELECT 1")
+        lab.wait_until_replicated(replayed=True)
+        assert partners(lab, "n2") == hosts(lab, "n1"), "n2 is to know nothing of n3"
+        for name in ("n1", "n2"):
+            lab.kill_node(name)
+        for name in ("n1", "n2"):
+            empty(lab.node(name).raft)
+            empty(lab.node(name).data)
+        lab.start("n1", "n2")
+        lab.wait_for(lambda: lab.state("n1") and lab.state("n2"), "their daemons")
+        lab.wait_for(
+            lambda: lab.ctl("recover", "--force", on="n3", check=False).returncode == 0, "recover")
+        lab.wait_until_healthy()
+        lab.wait_for(lambda: lab.voters() == set(lab.nodes), "a vote for each node")
+        assert all(lab.sql(name, "TABLE kept") == [(1,)] for name in lab.nodes)
+
+
 def test_a_first_start_waits_for_all_nodes_until_one_command_ends_that():
     with BareLab(dcs=DCS) as lab:
         lab.start("n1", "n2")
