@@ -883,7 +883,7 @@ static void test_people_read_that_resume_discards_a_promotion_by_hand(void **sta
     lab_shut_down_by_hand(lab, OTHER);
     lab_run(lab, 2000);
     ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.members[OTHER - 1].problem, "resume` discards"));
+    assert_non_null(strstr(view.members[OTHER - 1].problem, "resume --force` discards"));
     assert_non_null(strstr(view.members[PRIMARY - 1].problem, "directory of \"n3\""));
 }
 

@@ -8,7 +8,7 @@
 #include "tests/lib/ha_lab.h"
 
 #define TTL_MS        2000
-#define LONG_MS       (10 * TTL_MS)
+#define LONG_MS       (10 * (uint64_t)TTL_MS)
 #define PRIMARY       1
 #define CANDIDATE     2
 #define OTHER         3
