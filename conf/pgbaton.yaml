@@ -204,6 +204,8 @@ bootstrap:
     #synchronous_cross_site: any
     # With true, the subscriber of a slot with failover gets a commit only when all synchronous replicas have it. It needs synchronous_mode, and PostgreSQL 17 or later. (default false; reload)
     #manage_synchronized_standby_slots: false
+    # With true, PostgreSQL offers TLS with a self-signed certificate, unless your settings say otherwise. A new cluster without tls.authority_secret stores true. (default false; reload)
+    #self_signed_tls: false
     # With true the other site has the same tls.authority_secret, so the nodes verify servers even in a standby cluster. invite-cluster sets it for both sites. (default false; reload)
     #shared_authority: false
     # With true, which a new cluster stores, the next primary waits for the lease of the old one. With false a synchronous failover is faster, but clients can read old rows there. (default false; reload)
