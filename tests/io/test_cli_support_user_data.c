@@ -38,8 +38,7 @@ static void test_no_statement_detail_or_value_stays(void **state)
         "LOG:  00000: duration: 1.2 ms  execute <unnamed>: SELECT ROW",
         "LOG:  AUDIT: SESSION,1,1,READ,SELECT,,,select ROW",
         "LOG:  process 9 was terminated\n" PREFIX "DETAIL:  Failed process was running: ROW",
-        "LOG:  Parameter \xc2\xbb"
-        "a.b\xc2\xab auf \xc2\xbbROW\xc2\xab gesetzt",
+        "LOG:  Parameter \xc2\xbbx.y\xc2\xab auf \xc2\xbbROW\xc2\xab gesetzt",
         "FEHLER:  ung\xc3\xbcltiger Wert ROW",
         "QUERY:  ROW",
         "NOTICE:  ROW",
