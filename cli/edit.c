@@ -275,16 +275,22 @@ void edit_tell_edited_hba(const struct node *cluster, struct text *out)
     for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
         const char *name = member_field(at, "name");
         const bool can_be_taken = told_has(cluster, at, FINDING_HBA_EDITED);
+        const bool is_set_aside = told_has(cluster, at, FINDING_HBA_EDIT_SET_ASIDE);
 
-        if (!can_be_taken && !told_has(cluster, at, FINDING_OWN_HBA_EDITED) &&
-            !told_has(cluster, at, FINDING_HBA_EDIT_SET_ASIDE)) {
+        if (!can_be_taken && !is_set_aside && !told_has(cluster, at, FINDING_OWN_HBA_EDITED)) {
             continue;
         }
         text_addf(
             out,
-            "Warning: pg_hba.conf of %s was edited by hand. The edit stays, and can override "
+            "Warning: pg_hba.conf of %s was edited by hand. The edit can override "
             "postgresql.pg_hba there.\n",
             name);
+        text_add(
+            out, is_set_aside
+                     ? "Some of its lines were set aside; the comments in that file say why.\n"
+                     : "It stays unless it has a mistake. An invalid line is set aside, and so are "
+                       "the manual lines below it\nthat admit logins. If only PostgreSQL detects "
+                       "the mistake, so are those above it.\n");
         if (can_be_taken) {
             text_addf(
                 out, "To make it the cluster's, run `" CTL_NAME " edit-config --take %s:pg_hba`.\n",

@@ -289,12 +289,9 @@ static void blame(const struct hba_rule *rule, const char *rest, struct text *wh
     text_addf(why, "\" %s", rest);
 }
 
-/*
- * What is wrong with a line, and what would be right; nothing if it looks good. The reader knows
- * more faults than these. They pass, because a new complaint would refuse settings that an older
- * release has taken.
- */
-static void find_fault(const char *text, struct text *why)
+/* The reader knows more faults than these. They pass, because a new complaint would refuse settings
+ * that an older release has taken. */
+void hba_find_fault(const char *text, struct text *why)
 {
     const struct hba_rule rule = hba_rule_of(&text[strspn(text, SPACES)], HBA_MAJOR_UNKNOWN);
     const bool is_in_method = rule.culprit.text >= rule.method.text;
@@ -338,7 +335,7 @@ void hba_check_form(const struct node *root, bool is_new, struct problems *probl
 
             text_init(&why, fault, sizeof fault);
             if (node_text(at) != NULL) {
-                find_fault(at->text, &why);
+                hba_find_fault(at->text, &why);
             }
             if (why.length > 0) {
                 (is_new ? problem_mistake

@@ -8,6 +8,7 @@
 #ifndef PGBATON_CONF_HBA_H
 #define PGBATON_CONF_HBA_H
 
+#include "base/text.h"
 #include "conf/conf.h"
 #include "conf/problem.h"
 #include "conf/tree.h"
@@ -63,6 +64,9 @@ const struct node *hba_lines(const struct conf_postgresql *postgresql);
  * name stays as it is. */
 #define HBA_ADDRESS_SIZE (CONF_HOST_MAX + 4)
 const char *hba_address(const char *host, char text[HBA_ADDRESS_SIZE]);
+
+/* Adds what is wrong with a line and what would be right, if it has one of the usual mistakes. */
+void hba_find_fault(const char *text, struct text *why);
 
 /* Warns of lines with which PostgreSQL would not start, wherever the settings have them. With
  * `is_new` they are mistakes. */

@@ -101,8 +101,11 @@ static void add_merged(const struct hba_merge *merge, struct hba_edit *edit, str
 {
     struct text lines = new_text();
     struct text first = new_text();
-    const enum hba_merged merged = hba_merge(merge, &lines);
+    enum hba_merged merged;
+    struct text why;
 
+    text_init(&why, edit->why, sizeof edit->why);
+    merged = hba_merge(merge, &lines, &why);
     if (merged == HBA_MERGED_NO_EDIT) {
         text_add(out, merge->next);
     } else {
@@ -110,7 +113,7 @@ static void add_merged(const struct hba_merge *merge, struct hba_edit *edit, str
             &(struct hba_members){edit->logins, merge->next, lines.data, merge->major}, &first);
         edit->is_set_aside = merged == HBA_MERGED_SET_ASIDE;
         edit->admits_members = first.length > 0 && !hba_file_admits_members(merge->edited);
-        text_add(out, SETTINGS_BANNER "\n");
+        text_add(out, SETTINGS_HBA_BANNER);
         hba_names_renew(first.data, out);
         hba_names_renew(lines.data, out);
         text_add(out, hba_file_find_sum(merge->next));

@@ -17,6 +17,7 @@ struct hba_edit {
 
     bool is_set_aside; /* These two tell what the last merge has newly done. */
     bool admits_members;
+    char why[200];              /* With is_set_aside: the first such line of `copy`, and why. */
     uint32_t sum;               /* Of the file that the last look has found edited. */
     char copy[FILES_PATH_SIZE]; /* Its name depends on the rules, so no edit replaces another. */
 };

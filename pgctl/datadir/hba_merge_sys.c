@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "conf/hba.h"
 #include "conf/hba_file.h"
 #include "pgctl/datadir/hba_overlap.h"
 #include "pgctl/format/settings.h"
 
 #define NOWHERE         SIZE_MAX
 #define SAFE_LINE_BYTES 255 /* Each version of PostgreSQL can read a word of this length. */
+#define REASON_PREFIX   "# pgbaton cannot use the next line: "
 
 struct line {
     const char *text; /* Without continuations. */
@@ -32,6 +34,8 @@ struct merging {
     struct lines next; /* Only rules, and each of them once. */
     struct lines base; /* Only ids. */
     bool restores;     /* Lines that the user has removed come back. */
+    /* The text of the user's first invalid line; NULL if there is none, or the base is unknown. */
+    const char *mistake;
 };
 
 /* --- Lists of lines. --- */
@@ -59,7 +63,7 @@ static void remove_at(struct lines *lines, size_t at)
 
 static bool is_banner(const char *line)
 {
-    const char *found = text_starts_with(line, "# ") ? strstr(SETTINGS_BANNER, line) : NULL;
+    const char *found = text_starts_with(line, "# ") ? strstr(SETTINGS_HBA_BANNER, line) : NULL;
 
     return found != NULL && found[strlen(line)] == '\n';
 }
@@ -85,6 +89,17 @@ static struct lines read_lines(const char *text, uint32_t major, size_t spare)
         }
     }
     return lines;
+}
+
+/* A reason is obsolete once the user has restored or deleted the line below it. */
+static void drop_old_reasons(struct lines *lines)
+{
+    for (size_t i = lines->count; i-- > 0;) {
+        if (text_starts_with(lines->items[i].text, REASON_PREFIX) &&
+            (i + 1 == lines->count || !hba_file_is_set_aside(lines->items[i + 1].text))) {
+            remove_at(lines, i);
+        }
+    }
 }
 
 /* A repeated rule never matches, so it is left out. */
@@ -232,23 +247,29 @@ static bool is_doubtful_and_no_reject(const struct hba_rule *rule)
     return is_doubtful(rule) && is_no_reject(rule);
 }
 
-static bool user_has(const struct merging *merging, rule_test *test)
+/* The text of the user's first line that passes the test, or NULL. */
+static const char *find_users(const struct merging *merging, rule_test *test)
 {
     for (size_t i = 0; i < merging->file.count; i++) {
         const struct hba_rule rule = rule_of(merging, &merging->file.items[i]);
 
         if (is_users(&merging->file.items[i]) && test(&rule)) {
-            return true;
+            return merging->file.items[i].text;
         }
     }
-    return false;
+    return NULL;
+}
+
+static bool user_has(const struct merging *merging, rule_test *test)
+{
+    return find_users(merging, test) != NULL;
 }
 
 /* The test for the lines to set aside; NULL: the edit stays whole. A reject is given up only if
  * nothing else can explain why PostgreSQL has not started. */
 static rule_test *choose_set_aside(const struct merging *merging, const struct hba_merge *merge)
 {
-    if (merge->base == NULL || user_has(merging, is_invalid)) {
+    if (merge->base == NULL || merging->mistake != NULL) {
         return cannot_reject;
     }
     if (merge->was_refused && user_has(merging, is_doubtful_and_no_reject)) {
@@ -257,16 +278,19 @@ static rule_test *choose_set_aside(const struct merging *merging, const struct h
     return merge->was_refused && user_has(merging, is_doubtful) ? is_doubtful : NULL;
 }
 
-/* False if no line has passed the test. */
+/* False if no line has passed the test. The first matching line decides, so a mistake cannot change
+ * the meaning of the lines above it, and they stay. */
 static bool set_aside(struct merging *merging, rule_test *test)
 {
+    bool is_above_mistake = merging->mistake != NULL;
     bool has_passed = false;
 
     for (size_t i = 0; i < merging->file.count; i++) {
         struct line *line = &merging->file.items[i];
         const struct hba_rule rule = rule_of(merging, line);
 
-        if (is_users(line) && test(&rule)) {
+        is_above_mistake = is_above_mistake && line->text != merging->mistake;
+        if (!is_above_mistake && is_users(line) && test(&rule)) {
             *line = (struct line){.text = line->text, .rank = NOWHERE, .is_set_aside = true};
             has_passed = true;
         }
@@ -401,6 +425,25 @@ static size_t place(struct merging *merging, const struct line *new, bool is_mov
     return at + 1;
 }
 
+/* Puts back a removed rule, which the mistake may have replaced. It must not pass the user's lines
+ * above the mistake, even if it is a reject. */
+static size_t restore(struct merging *merging, const struct line *removed, size_t at)
+{
+    struct lines *file = &merging->file;
+    const struct hba_rule rule = rule_of(merging, removed);
+    size_t mistake = 0;
+
+    while (mistake < file->count && file->items[mistake].text != merging->mistake) {
+        mistake++;
+    }
+    while (at < mistake && file->items[at].rank == NOWHERE) {
+        at++;
+    }
+    at = is_valid_reject(&rule) ? at : place_other(merging, at);
+    insert(file, at, *removed);
+    return at + 1;
+}
+
 /* Of two rules that have changed places, the one that is now lower counts as moved. So no rule
  * rises above a reject of the user. */
 static void apply_settings(struct merging *merging)
@@ -420,7 +463,9 @@ static void apply_settings(struct merging *merging)
         if (line->stays_out && !merging->restores) {
             continue;
         }
-        if (in_base == NOWHERE || (in_file == NOWHERE ? merging->restores : is_moved)) {
+        if (merging->mistake != NULL && in_base != NOWHERE && in_file == NOWHERE) {
+            at = restore(merging, line, at);
+        } else if (in_base == NOWHERE || (in_file == NOWHERE ? merging->restores : is_moved)) {
             at = place(merging, line, is_moved, at);
         } else if (in_file != NOWHERE) {
             at = in_file + 1;
@@ -446,19 +491,78 @@ static bool differs_from_settings(const struct merging *merging)
     return expected < merging->next.count;
 }
 
-/* A blank keeps a last backslash from continuing the line. */
-static void add_lines(const struct lines *lines, struct text *out)
+/* It quotes no option, which may be a password. */
+static void add_fault(const struct hba_rule *rule, const char *line, struct text *out)
 {
-    for (size_t i = 0; i < lines->count; i++) {
-        const struct line *line = &lines->items[i];
+    const size_t length = out->length;
 
+    if (hba_word_has(rule->culprit, '=')) {
+        text_add(out, "an option is unknown, misplaced, or not valid for this method");
+        return;
+    }
+    hba_find_fault(line, out);
+    if (out->length == length) {
+        text_add(out, "\"");
+        hba_add_word(out, rule->culprit);
+        text_add(out, "\" is not valid in this place");
+    }
+}
+
+static void add_reason(
+    const struct merging *merging, const struct hba_merge *merge, const struct line *line,
+    struct text *out)
+{
+    const struct hba_rule rule = rule_of(merging, line);
+
+    if (is_invalid(&rule)) {
+        add_fault(&rule, line->text, out);
+    } else if (merging->mistake != NULL) {
+        text_add(out, "it could admit logins that the invalid line above was meant to refuse");
+    } else if (merge->base == NULL) {
+        text_add(out, "it may be a rule that the settings no longer have");
+    } else {
+        text_add(out, "PostgreSQL could not load the file, perhaps because of it; see its log");
+    }
+}
+
+/* A line has the same offset in `bytes` as in the edited text. */
+static void add_first_reason(
+    const struct merging *merging, const struct hba_merge *merge, struct text *why)
+{
+    for (size_t i = 0; i < merging->file.count; i++) {
+        const struct line *line = &merging->file.items[i];
+        size_t number = 1;
+
+        if (line->is_set_aside) {
+            for (size_t k = 0; k < (size_t)(line->text - merging->file.bytes); k++) {
+                number += merge->edited[k] == '\n';
+            }
+            text_addf(why, "line %zu: ", number);
+            add_reason(merging, merge, line, why);
+            return;
+        }
+    }
+}
+
+/* A blank keeps a last backslash from continuing the line. */
+static void add_lines(
+    const struct merging *merging, const struct hba_merge *merge, struct text *out)
+{
+    for (size_t i = 0; i < merging->file.count; i++) {
+        const struct line *line = &merging->file.items[i];
+
+        if (line->is_set_aside) {
+            text_add(out, REASON_PREFIX);
+            add_reason(merging, merge, line, out);
+            text_add(out, ".\n");
+        }
         text_addf(
             out, "%s%s%s\n", line->is_set_aside ? HBA_SET_ASIDE_MARK : "", line->text,
             hba_first_line(line->text, HBA_MAJOR_UNKNOWN).is_open ? " " : "");
     }
 }
 
-enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out)
+enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out, struct text *why)
 {
     struct merging merging = {
         .major = merge->major,
@@ -469,16 +573,19 @@ enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out)
     rule_test *test;
 
     merging.file = read_lines(merge->edited, merge->major, merging.next.count);
+    drop_old_reasons(&merging.file);
     rank_lines(&merging);
+    merging.mistake = merge->base != NULL ? find_users(&merging, is_invalid) : NULL;
     test = choose_set_aside(&merging, merge);
     merging.restores = test != NULL && test != is_doubtful;
     if (test != NULL && set_aside(&merging, test)) {
         result = HBA_MERGED_SET_ASIDE;
+        add_first_reason(&merging, merge, why);
     }
     resolve_conflicts(&merging);
     apply_settings(&merging);
     if (differs_from_settings(&merging)) {
-        add_lines(&merging.file, out);
+        add_lines(&merging, merge, out);
     } else {
         result = HBA_MERGED_NO_EDIT;
     }

@@ -27,12 +27,14 @@ struct hba_merge {
 enum hba_merged {
     HBA_MERGED_NO_EDIT, /* The rules are those of `next`. Nothing was added to `out`. */
     HBA_MERGED_KEPT,
-    /* The edit has a mistake, or its base is not known. Its valid rejects stay, its other new lines
-     * have become comments, and the lines that it removed are back. */
+    /* The edit has a mistake, or its base is not known. Its valid rejects stay, and so do its lines
+     * above the first invalid one, if that and the base are known. Its other new lines have become
+     * comments, and the lines that it removed are back. */
     HBA_MERGED_SET_ASIDE,
 };
 
-/* Adds the merged lines to `out`, without banner and checksums. The caller checks for overflow. */
-enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out);
+/* Adds the merged lines to `out`, without banner and checksums. The caller checks for overflow.
+ * `why` gets the number of the first line that is set aside, and the reason. */
+enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out, struct text *why);
 
 #endif

@@ -1213,7 +1213,7 @@ struct job *local_conf_job(struct local *local, job_next *next)
     job->settings.conf = end(&text, &failed);
     if (pgparams->hba != NULL && !local->refused.hba) {
         begin(&text, CONF_BYTES);
-        text_add(&text, SETTINGS_BANNER "\n");
+        text_add(&text, SETTINGS_HBA_BANNER);
         hba_names_add_lines(pgparams->hba, &text);
         hba_file_add_sum(&text);
         job->settings.hba = end(&text, &failed);

@@ -134,9 +134,9 @@ void hba_note_job(struct local *local, const struct job *job)
     if (edit->is_set_aside) {
         act_log(
             "settings",
-            "an edit of pg_hba.conf cannot be used and was set aside, except for its valid reject "
-            "lines; the edited file is in %s",
-            edit->copy);
+            "manual lines of pg_hba.conf were set aside, beginning with %s; the edited file is "
+            "in %s",
+            edit->why, edit->copy);
     }
     if (edit->admits_members) {
         act_log(

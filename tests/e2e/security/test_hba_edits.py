@@ -88,6 +88,20 @@ def test_edit_config_closes_a_hole_that_an_edit_has_opened(lab):
     assert answer(lab, name, "friend") == "trusted"
 
 
+def test_a_typo_is_named_and_spares_the_lines_above_it(lab):
+    name = lab.replicas()[0]
+    put_on_top(lab, name, "host all guest all scram-sha-256", "host all guest,banned all reject",
+               "host all visitor 192.0.2.4 reject")
+    unlike.wait_for(lab, "hba_edited", name)
+    told = lab.ctl("edit-config", "-p", "geqo=off", typed="n\n", check=False).stdout
+    assert "It stays unless it has a mistake" in told
+    lab.ctl("reload", name, "--force")
+    await_answer(lab, name, "banned", "rejects")
+    assert answer(lab, name, "guest") == "password"
+    assert 'line 3: "192.0.2.4" needs a mask' in lab.nodes[name].log.read_text()
+    assert "pgbaton 0.8.0 and later keep your edits" in hba(lab, name).read_text()
+
+
 def test_a_mistake_that_only_the_server_finds_prevents_no_start(lab):
     name = lab.replicas()[0]
     lab.stop_daemon(name)
