@@ -130,6 +130,26 @@ bool conf_tls_serves_api(const struct conf *conf)
     return conf->restapi.certfile == NULL && conf->tls.node_file != NULL;
 }
 
+static bool verifies(const struct conf_user *user)
+{
+    return user->sslmode != NULL && (text_equal_nocase(user->sslmode, "verify-full") ||
+                                     text_equal_nocase(user->sslmode, "verify-ca"));
+}
+
+bool conf_tls_is_unverified(const struct conf *conf)
+{
+    const struct conf_postgresql *pg = &conf->postgresql;
+
+    if (conf->tls.node_file == NULL || conf->tls.verify) {
+        return false;
+    }
+    if (conf->witness) { /* It has no logins, so only HTTP counts. */
+        return conf->restapi.certfile == NULL;
+    }
+    return !verifies(&pg->superuser) || !verifies(&pg->replication) ||
+           (pg->rewind_user.username != NULL && !verifies(&pg->rewind_user));
+}
+
 /* Programs that follow the address may not know the authority, as long as they need not. */
 const char *conf_tls_scheme(const struct conf *conf)
 {

@@ -43,6 +43,10 @@ void conf_tls_imply(
  * too, as far as tls.plain_http allows. */
 bool conf_tls_serves_api(const struct conf *conf);
 
+/* True if the node has the authority, but neither tls.verify nor the sslmode of its roles makes it
+ * verify the other nodes. */
+bool conf_tls_is_unverified(const struct conf *conf);
+
 /* "http" or "https", for the address of the API that the node publishes. */
 const char *conf_tls_scheme(const struct conf *conf);
 

@@ -145,13 +145,12 @@ static void compare_members(const struct daemon *daemon, struct findings *found)
 
 static void report(const struct renewal *renewal)
 {
-    const struct conf_tls *tls = &renewal->daemon->conf.conf.tls;
     struct findings found = {0};
 
     if (renewal->failure.text[0] != '\0') {
         findings_add(&found, FINDING_CERTIFICATE_NOT_RENEWED, renewal->failure.text);
     }
-    if (tls->node_file != NULL && !tls->verify) {
+    if (conf_tls_is_unverified(&renewal->daemon->conf.conf)) {
         findings_add(&found, FINDING_TLS_NOT_VERIFIED);
     }
     compare_members(renewal->daemon, &found);

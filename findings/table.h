@@ -833,9 +833,9 @@ ROW(OWN_HBA_EDITED, BY_HAND, NOTE, 0,
     "make the same change in postgresql.pg_hba of its settings file, or in the list for its role; "
     "to discard the edit, delete pg_hba.conf and run " CTL("reload {member}"))
 ROW(HBA_EDIT_SET_ASIDE, BY_HAND, WARNING, 0,
-    "an edit of its pg_hba.conf could not be used, so only its valid reject lines are in force",
-    "restore or delete the lines that begin with \"# Set aside\", correct the mistake, and run "
-    CTL("reload {member}"))
+    "manual lines of its pg_hba.conf were set aside and have no effect; comments there say why",
+    "in that file, correct each line that begins with \"# Set aside by pgbaton:\" and remove that "
+    "prefix, or delete the line; then run " CTL("reload {member}"))
 
 TOPIC(PEERS, "What the other nodes see, and how the nodes differ")
 ROW(PORT_CLOSED, PEERS, WARNING, OUTAGE,
@@ -925,8 +925,9 @@ ROW(MEMBER_WITHOUT_TLS, TLS, WARNING, 0,
     "it requires TLS, and {*member} does not, so it may be unable to follow that node;",
     "give all nodes the same section tls, and version 0.4.0 or later")
 ROW(TLS_NOT_VERIFIED, TLS, NOTE, 0,
-    "it does not verify the certificates of the other nodes, because tls.verify is false;",
-    "run " CTL("tls enable") " there to the end, or remove that key")
+    "it does not verify the certificates of the other nodes;",
+    "run " CTL("tls enable") " there; with your own certificates, set sslmode: verify-full for "
+    "each role instead, as docs/certificates.md shows")
 
 TOPIC(PASSWORDS, "Passwords")
 ROW(ROTATION_UNFINISHED, PASSWORDS, NOTE, 0,

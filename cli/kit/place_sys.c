@@ -321,7 +321,7 @@ enum status place_check_private(const char *path, struct err *err)
         return ERR(
             err, INVALID,
             "\"%s\" is no regular file to which this command could add the section tls; name one "
-            "with -c, or set the keys yourself, as docs/security.md shows",
+            "with -c, or set the keys yourself, as docs/tls.md shows",
             path);
     }
     return (info.st_mode & S_IROTH) == 0

@@ -271,7 +271,7 @@ static int look_around(void *argument)
     if (conf->restapi.certfile != NULL) {
         return ctl_error(
             "restapi.certfile gives this node a certificate of your own, which this command does "
-            "not replace; see docs/security.md for how to go on with it");
+            "not replace; docs/certificates.md shows how to let the nodes verify it");
     }
     if (ctl_cluster(enabling->ctl, NULL, &enabling->cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);

@@ -91,6 +91,27 @@ static struct settings *read_node(const char *yaml, enum conf_check level)
     return settings;
 }
 
+static bool is_unverified(const char *yaml)
+{
+    (void)read_node(yaml, CONF_CHECK_CTL);
+    return conf_tls_is_unverified(&conf);
+}
+
+static void test_a_node_whose_roles_verify_is_not_reported_as_unverified(void **state)
+{
+#define PLAIN "raft: {data_dir: /s}\ntls: {authority_secret: s, verify: false}\n"
+#define ROLES "postgresql:\n  authentication:\n    replication: {sslmode: verify-full}\n"
+#define BOTH  ROLES "    superuser: {sslmode: verify-full}\n"
+    (void)state;
+    assert_false(is_unverified(TLS));
+    assert_true(is_unverified(PLAIN));
+    assert_true(is_unverified(PLAIN ROLES "    superuser: {sslmode: require}\n"));
+    assert_false(is_unverified(PLAIN BOTH));
+    assert_true(is_unverified(PLAIN BOTH "    rewind: {username: rewind}\n"));
+    assert_true(is_unverified(PLAIN "witness: true"));
+    assert_false(is_unverified(PLAIN "witness: true\nrestapi: {certfile: own.crt}"));
+}
+
 static void test_wrong_settings_are_named(void **state)
 {
     (void)state;
@@ -119,6 +140,7 @@ int main(void)
         cmocka_unit_test(test_the_authority_gives_postgresql_a_certificate_that_all_roles_verify),
         cmocka_unit_test(test_what_the_user_has_set_stays),
         cmocka_unit_test(test_no_login_verifies_a_server_that_may_have_no_such_certificate),
+        cmocka_unit_test(test_a_node_whose_roles_verify_is_not_reported_as_unverified),
         cmocka_unit_test(test_wrong_settings_are_named),
         cmocka_unit_test(test_a_foreign_section_with_this_name_stops_no_daemon),
     };
