@@ -106,7 +106,8 @@ static const struct help {
      "works while nodes are down. Only its owner can read the file.",
      {"support", "support --no-logs --output /tmp/ha.txt"},
      "Statements, details and quoted values are left out of the logs, unless you specify "
-     "--full-logs. Read the file before you send it. The command changes nothing in the cluster."},
+     "--full-logs. Names in double quotes stay. Read the file before you send it. The command "
+     "changes nothing in the cluster."},
     {"dsn",
      "Prints the host and port of the primary, or of another member, as a connection string for "
      "psql or a script. For an application, --via and --all print a string that leads to the "
@@ -296,7 +297,8 @@ static const struct help {
      "lacks."},
     {"state",
      "`dump` prints the configuration, members and history of the cluster. Keep that with your "
-     "backups. `load` puts the configuration from such a file into a cluster that was built anew.",
+     "backups. It contains secrets, so save it with `umask 077`. `load` puts the configuration "
+     "from such a file into a cluster that was built anew.",
      {"state dump >state.yaml", "state load state.yaml"},
      "`load` replaces the configuration of the cluster. The file has none of PostgreSQL's data, "
      "so it is no backup."},

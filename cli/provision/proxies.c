@@ -159,7 +159,8 @@ static void add_pooling(const struct plan *plan, struct text *out)
     } else {
         text_add(
             out,
-            "; Clients of other machines would pass pg_hba as this machine, and without TLS.\n"
+            "; If PgBouncer listened on other addresses, clients of other machines would pass\n"
+            "; pg_hba as this machine, and could connect without TLS.\n"
             "listen_addr = localhost\n"
             "; Each session keeps its server connection, so the pool is as large as the default\n"
             "; of max_client_conn. For pool_mode = transaction, 20 is usually enough.\n"

@@ -26,8 +26,9 @@
 #define FILE_BYTES ((size_t)32 << 20) /* More than all parts. It is touched only as it is used. */
 
 #define WARNING_OF_LOGS                                                                        \
-    "Its logs have no statements, details or quoted values; --full-logs keeps them. They may " \
-    "still have secrets that pgbaton does not know. Read the file before you send it."
+    "Its logs have no statements, details or quoted values; --full-logs keeps them. Names in " \
+    "double quotes stay, as in column \"x\", and so may secrets that pgbaton does not know. "  \
+    "Read the file before you send it."
 #define WARNING_OF_FULL_LOGS                                                                     \
     "Logs may hold users' data, such as statements and rows, and secrets that pgbaton does not " \
     "know. Read the file before you send it."

@@ -41,6 +41,7 @@ def lines(text):
 
 def here(text):
     """With the addresses of the tests, and as root."""
+    text = text.replace("(umask 077; sudo ", "(umask 077; ")
     return text.replace("10.0.0.", net.SUBNET).removeprefix("sudo ")
 
 

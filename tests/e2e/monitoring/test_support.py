@@ -88,7 +88,7 @@ def test_statements_and_values_are_left_out_of_each_log(lab):
     said, parts = collect(lab, primary, "default.txt")
     assert not [part for part, text in parts.items() if "card-4711" in text or "::date" in text]
     assert parts["Log of PostgreSQL"].count("invalid input syntax for type date: *****") == 2
-    assert "--full-logs" in said
+    assert "--full-logs" in said and "Names in double quotes stay" in said
     assert "card-4711" in collect(lab, primary, "full.txt", "--full-logs")[1]["Log of PostgreSQL"]
     assert lab.ctl("support", "--no-logs", "--full-logs", check=False).returncode == 2
 
