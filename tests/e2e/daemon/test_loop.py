@@ -65,6 +65,7 @@ EXCEPTIONS = {
     ("scheduled_restart_uv.c", "file_read"): NO_LEASE,
     ("server_uv.c", "programs_miss"): ONE_NAME,
     ("settings_uv.c", "file_is_writable"): ONE_NAME,
+    ("settings_uv.c", "file_read_alloc"): NO_LEASE,
     ("start_uv.c", "stat"): ONE_NAME,
     ("start_uv.c", "file_exists"): NO_LEASE,
     ("stop_uv.c", "proc_each_newest"): "the lease is lost, and the kill is most urgent",
