@@ -74,7 +74,7 @@ class TestBeforeTheQuestion:
 
     @pytest.mark.parametrize("file, line, words", [
         ("pg_hba.conf", "seq -f 'host shop user%g 10.1.0.0/16 scram-sha-256' 9000 >>$f", "large"),
-        ("conf.d/my.conf", "printf \"shop.text = '%09000d'\" 1 >$f", "shop.text"),
+        ("conf.d/my.conf", "printf \"shop.text = '%09000d'\" 1 >>$f", "shop.text"),
     ], ids=["rules", "value"])
     def test_check_refuses_what_is_too_large_as_the_command_does(self, n1, file, line, words):
         with changed(n1, file, line):
