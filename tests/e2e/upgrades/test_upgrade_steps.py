@@ -27,7 +27,10 @@ RETENTION = "pgbatonctl edit-config -s auto_backup.keep_days=7 -s auto_backup.ve
 IGNORE_A_SLOT = "pgbatonctl edit-config -s 'ignore_slots=[{name: NAME}]'"
 DELAYED_READS = "pgbatonctl settings set tags.noloadbalance=false"
 ACCEPT_DAMAGE = "pgbatonctl edit-config -s 'accept_findings=[pages_damaged@n2]'"
-STEPS = {QUORUM, PARTNERS, RETENTION, IGNORE_A_SLOT, DELAYED_READS, ACCEPT_DAMAGE}
+SELF_SIGNED = "pgbatonctl edit-config -s self_signed_tls=true"
+TAKE_RULES = "pgbatonctl edit-config --take NODE:pg_hba"  # It comes before the upgrade.
+STEPS = {QUORUM, PARTNERS, RETENTION, IGNORE_A_SLOT, DELAYED_READS, ACCEPT_DAMAGE, SELF_SIGNED,
+         TAKE_RULES}
 
 PARAMETERS = {"wal_level": "logical", "archive_mode": "on"}  # Each would need a restart later.
 SLOTS = ("orders", "audit")
@@ -173,6 +176,17 @@ def test_a_failover_loses_no_commit_and_serves_no_old_read_after_the_step_for_qu
     lab.wait_until_synchronous()
     lab.assert_nothing_lost(cut_off)
     lab.assert_nothing_lost(successor)
+
+
+def test_each_node_offers_tls_after_the_step_for_self_signed_certificates(lab):
+    def is_encrypted(name):
+        return lab.try_sql(name, "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()")
+
+    assert all(is_encrypted(name) == [(False,)] for name in lab.nodes)
+    with lab.undisturbed():
+        take(lab, SELF_SIGNED)
+        for name in lab.nodes:
+            lab.wait_for(lambda: is_encrypted(name) == [(True,)], f"TLS on {name}")
 
 
 def wait_for_reads(lab, name, status):
