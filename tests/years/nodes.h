@@ -107,21 +107,21 @@ struct fake_node {
     struct archiver archiver;
 
     uint64_t cloned_lsn;   /* It has never had the WAL before this position. */
-    bool has_heard;        /* It has had time to note what the archive lacks for this directory. */
     uint64_t raised_bytes; /* Its daemon has raised wal_keep_size to this. */
     uint64_t daemon_ms;    /* That daemon has started then. */
+    bool has_heard;        /* It has had time to note what the archive lacks for this directory. */
     bool was_short;        /* Of room, since the archive last had all its WAL. */
     struct pg_position heard_gap; /* The primary has last told it of this gap, ... */
     uint64_t heard_gap_ms;        /* ... for the first time then. */
 
-    uint32_t redo_timeline;
     uint64_t redo_lsn;
     uint64_t checkpointed_ms;
     uint64_t next_redo_lsn;
     uint64_t checkpoint_end_ms;   /* 0: none runs. */
     uint64_t forced_ms;           /* Since then the daemon waits for one; 0: it does not. */
     uint64_t last_forced_span_ms; /* It has waited this long for the last one. */
-    bool is_checkpoint_owed;      /* The one for which it waits has not begun yet. */
+    uint32_t redo_timeline;
+    bool is_checkpoint_owed; /* The one for which it waits has not begun yet. */
 
     bool lacks_room;         /* PostgreSQL is about to end, because it cannot make a segment. */
     uint32_t added_segments; /* The user has enlarged the disk by so much. */

@@ -20,9 +20,9 @@
 /* What goes into the files beside the settings, and what was written last. */
 struct conf_files {
     const struct node *dynamic_parameters;
+    uint64_t passfile_ms; /* When the last look at the password file ended. */
+    bool keeps_passfile;  /* Such a look is under way. */
     bool warn;            /* The next look at the parameters logs what is wrong with them. */
-    bool keeps_passfile;  /* A look at the password file is under way. */
-    uint64_t passfile_ms; /* When the last one ended. */
     char bin_dir[FILES_PATH_SIZE]; /* Of its programs; "" if they are not found. */
     bool keeps_bin_dir;            /* That of newer settings has no programs. */
     bool lacks_ssl;                /* They were built without SSL. */
@@ -32,8 +32,8 @@ struct conf_files {
     char conninfo[LOCAL_CONNINFO_SIZE]; /* ... with this primary_conninfo. */
     bool needs_reload;                  /* edits_reload() was called since edits_uv.c last asked. */
     bool pauses_archiver;               /* archive_command is empty; see backup/archive/stop.c. */
-    uint64_t keep_bytes;                /* The least wal_keep_size; see backup/archive/retain.c. */
     uint32_t slot_lines_crc;            /* See local_lacks_slot_lines(). */
+    uint64_t keep_bytes;                /* The least wal_keep_size; see backup/archive/retain.c. */
     char *end_command; /* A recovery_end_command of PostgreSQL's own files; NULL: none is known. */
     char given_standby_slots[PG_SYNC_SIZE]; /* The user's list, as far as it fits. */
     bool has_generated_hba;                 /* The last files had a pg_hba.conf. */
