@@ -27,6 +27,9 @@ REPLICATION := $(if $(filter command environment,$(firstword $(origin MODE))),$(
 override MODE := debug
 endif
 
+# C23, by the name that the compilers of the oldest supported systems know too. See CONTRIBUTING.md.
+C_STANDARD := c2x
+
 CLANG_FORMAT ?= clang-format
 CLANG_TIDY   ?= clang-tidy
 PKG_CONFIG   ?= pkg-config
@@ -134,7 +137,7 @@ ifeq ($(origin CFLAGS_$(MODE)),undefined)
 $(error MODE is debug, release, asan, tsan, cov or fuzz, not "$(MODE)")
 endif
 
-ALL_CFLAGS  = -std=c11 -D_GNU_SOURCE -I. -g -pthread -MMD -MP $(CODE_FLAGS) $(PKG_CFLAGS) $(WARN) \
+ALL_CFLAGS  = -std=$(C_STANDARD) -D_GNU_SOURCE -I. -g -pthread -MMD -MP $(CODE_FLAGS) $(PKG_CFLAGS) $(WARN) \
 	$(CFLAGS_$(MODE)) $(CFLAGS)
 ALL_LDFLAGS = -pthread -Wl,--as-needed $(CFLAGS_$(MODE)) $(LDFLAGS_$(MODE)) $(CFLAGS) $(LDFLAGS)
 
@@ -471,13 +474,13 @@ layers: $(SRC:%.c=$(OUT)/%.o)
 
 # Fail for a setting that should have an effect and that no code reads.
 keys: $(SRC:%.c=$(OUT)/%.o)
-	@$(PYTHON) tests/lint/keys.py $(OUT) $(SRC) -- $(CC) -std=c11 -D_GNU_SOURCE $(PKG_CFLAGS)
+	@$(PYTHON) tests/lint/keys.py $(OUT) $(SRC) -- $(CC) -std=$(C_STANDARD) -D_GNU_SOURCE $(PKG_CFLAGS)
 
 # clang-tidy over the sources, with .clang-tidy.
 tidy: $(FLAGS)
 	@command -v $(CLANG_TIDY) >/dev/null || { echo 'run "make deps"' >&2; exit 1; }
 	@printf '%s\n' $(SRC) | xargs -P $(CORES) -n 4 sh -c '$(CLANG_TIDY) --quiet "$$@" -- \
-		-std=c11 -D_GNU_SOURCE -I. $(PKG_CFLAGS) 2>/dev/null' tidy
+		-std=$(C_STANDARD) -D_GNU_SOURCE -I. $(PKG_CFLAGS) 2>/dev/null' tidy
 
 # The linters, on the files that the revision be2ee98 does not have; fewer: make lint CHANGED=20, or FILES="a.c b.py"
 lint: $(FLAGS)
@@ -640,7 +643,7 @@ $(OUT)/model $(OUT)/model-back: tests/model/lease.cpp $(wildcard tests/model/*.h
 $(OUT)/model-votes: tests/model/votes/votes.cpp tests/model/explore.h $(wildcard tests/model/votes/*.h)
 $(OUT)/model $(OUT)/model-back $(OUT)/model-votes:
 	@mkdir -p $(@D)
-	$(call say,CXX) $(CXX) -std=c++17 -O2 -Wall -Wextra -Wshadow -Werror -I. $(MODEL_FLAGS) -o $@ $(filter %.cpp,$^)
+	$(call say,CXX) $(CXX) -std=c++23 -O2 -Wall -Wextra -Wshadow -Werror -I. $(MODEL_FLAGS) -o $@ $(filter %.cpp,$^)
 
 ifdef FLAGS
 -include $(patsubst %.c,$(OUT)/%.d,$(SRC) $(TEST_LIB_SRC) $(SIM_SRC) $(YEARS_SRC) $(UNIT_SRC) $(IO_SRC) $(FUZZ_SRC))
