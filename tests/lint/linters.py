@@ -23,6 +23,8 @@ import tool_versions
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NODE_SOURCE = ROOT / "tests/lint/javascript"
 NODE_FOLDER = ROOT / "build/javascript"
+NODE_MAJOR = 26  # package.json has it too.
+NODE_NEEDED = f"npm and Node.js {NODE_MAJOR} or later"
 
 SUFFIXES = {".c": "c", ".h": "c", ".cpp": "c++", ".py": "python", ".sh": "shell", ".bash": "shell",
             ".js": "javascript", ".mjs": "javascript", ".cjs": "javascript"}
@@ -56,6 +58,14 @@ def is_test(path: pathlib.Path) -> bool:
         path.parts[0] == "tests" and str(path.parent) not in TOOL_FOLDERS)
 
 
+def has_node() -> bool:
+    """True if npm is installed, and a Node.js of at least NODE_MAJOR."""
+    if not (shutil.which("npm") and shutil.which("node")):
+        return False
+    version = subprocess.check_output(["node", "--version"], text=True)
+    return int(version.removeprefix("v").split(".")[0]) >= NODE_MAJOR
+
+
 def install_node_linters() -> None:
     """In build/, once for each state of the lock file."""
     lock = (NODE_SOURCE / "package-lock.json").read_bytes()
@@ -79,7 +89,7 @@ def plan(files: list[pathlib.Path], clang_tidy: str, cflags: list[str]) -> list[
     tidy += [f"--extra-arg={word}"
              for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000")]
     runs = [Run("clang-tidy", [*tidy, file, "--", "-x", name, standard, "-I.", *cflags])
-            for name, standard in (("c", "-std=c11"), ("c++", "-std=c++17"))
+            for name, standard in (("c", "-std=c2x"), ("c++", "-std=c++2b"))
             for file in written_in(name)]
     if python := written_in("python"):
         runs.append(Run("flake8", [sys.executable, "-m", "flake8", "--jobs=1",
@@ -119,8 +129,8 @@ def complaint(run: Run) -> str:
 
 
 def reason_to_skip(run: Run, may_lack_npm: bool) -> str:
-    if run.linter in ("eslint", "tsc") and may_lack_npm and not shutil.which("npm"):
-        return f'{run.linter} needs npm, which "make deps" installs'
+    if run.linter in ("eslint", "tsc") and may_lack_npm and not has_node():
+        return f"{run.linter} needs {NODE_NEEDED}"
     program = run.command[:3] if run.command[0] == sys.executable else run.command[:1]
     return tool_versions.reason_to_skip(run.linter, program)
 
@@ -133,10 +143,12 @@ def lint(runs: list[Run], jobs: int, may_lack_npm: bool) -> bool:
         print(f"skipped: {why}")
     runs = [run for run in runs if run.linter not in skipped]
     if any(run.linter == "eslint" for run in runs):
+        if not has_node():
+            sys.exit(f"ESLint and tsc need {NODE_NEEDED}; install them, and put them on the PATH")
         try:
             install_node_linters()
         except (OSError, subprocess.CalledProcessError) as error:
-            sys.exit(f'npm, which "make deps" installs, cannot install ESLint and tsc: {error}')
+            sys.exit(f"npm cannot install ESLint and tsc: {error}")
     complaints = {run.linter: "" for run in runs}
     with futures.ThreadPoolExecutor(jobs) as pool:
         for done, (run, text) in enumerate(zip(runs, pool.map(complaint, runs)), 1):

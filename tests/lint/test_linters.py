@@ -148,14 +148,19 @@ def test_what_changed_is_all_own_work_and_then_the_newest_commits(clone):
     assert read(4) == "acde"
 
 
-def test_only_the_short_run_may_do_without_npm(clone, monkeypatch):
+@pytest.mark.parametrize("programs", [(), ("npm", "node")], ids=["none", "old"])
+def test_only_the_short_run_may_do_without_node_26(clone, monkeypatch, programs):
     clone.write({"page.js": "export const used = 2;\n"})
     (clone.folder / "build").mkdir()
     (clone.folder / "build/git").symlink_to(shutil.which("git"))
+    for name in programs:
+        (clone.folder / "build" / name).write_text("#!/bin/sh\necho v24.1.0\n")
+        (clone.folder / "build" / name).chmod(0o755)
     monkeypatch.setenv("PATH", str(clone.folder / "build"))
     status, said = clone.lint("--changed=1")
     assert status == 0 and "eslint needs npm" in said and said.endswith(" 2 skipped\n"), said
-    assert clone.lint()[0] == 1
+    status, said = clone.lint()
+    assert status == 1 and "Node.js 26" in said, said
 
 
 def test_without_the_history_the_checks_say_that_they_are_skipped(clone):
