@@ -32,7 +32,7 @@
 #include "daemon/replace_sys.h"
 #include "daemon/slow_turns.h"
 #include "daemon/surroundings_uv.h"
-#include "daemon/vip_tickle_uv.h"
+#include "daemon/vip/tickle_uv.h"
 #include "raft/store_lmdb.h"
 
 /* At the end the daemon waits this long for the last lines of the log. */

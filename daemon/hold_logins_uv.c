@@ -1,6 +1,6 @@
 /*
  * Logins wait in two places. At the floating address their SYNs wait in the kernel
- * (vip_syn_queue_sys.h). In a load balancer they wait because its health check gets a "no"
+ * (vip/syn_queue_sys.h). In a load balancer they wait because its health check gets a "no"
  * (balancers.h). When no new login can come any more, those that are under way get time to end, and
  * then the engine hears that it may stop PostgreSQL.
  *
@@ -21,7 +21,7 @@
 #include "conf/value.h"
 #include "daemon/balancers.h"
 #include "daemon/daemon_impl_uv.h"
-#include "daemon/vip_syn_queue_sys.h"
+#include "daemon/vip/syn_queue_sys.h"
 #include "ha/report/view.h"
 #include "pgctl/os/aside_uv.h"
 #include "pgctl/os/logins_sys.h"

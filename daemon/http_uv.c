@@ -18,7 +18,7 @@
 #include "daemon/events_uv.h"
 #include "daemon/formation_uv.h"
 #include "daemon/hold_logins_uv.h"
-#include "daemon/vip_tickle_uv.h"
+#include "daemon/vip/tickle_uv.h"
 #include "ha/request.h"
 
 static void on_health(void *owner, struct ha_health *health)

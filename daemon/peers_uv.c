@@ -9,7 +9,7 @@
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
 #include "daemon/formation_uv.h"
-#include "daemon/vip_tickle_uv.h"
+#include "daemon/vip/tickle_uv.h"
 
 static void on_received(
     void *owner, uint64_t from_id, enum frame_channel channel, const uint8_t *bytes, uint32_t size)

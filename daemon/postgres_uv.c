@@ -6,7 +6,7 @@
 #include "conf/sample_passwords.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
-#include "daemon/vip_tickle_uv.h"
+#include "daemon/vip/tickle_uv.h"
 #include "ha/report/view.h"
 #include "pgctl/local/freeze_uv.h"
 

@@ -30,7 +30,7 @@ enum frame_channel {
     FRAME_CHANNEL_WAL,      /* See pgctl/format/tail.h. */
     FRAME_CHANNEL_MOVE,     /* See daemon/address_move.h. */
     FRAME_CHANNEL_EVENTS,   /* See ha/events/event_msgpack.h. */
-    FRAME_CHANNEL_SESSIONS, /* See daemon/vip_tickle.h. */
+    FRAME_CHANNEL_SESSIONS, /* See daemon/vip/tickle.h. */
     FRAME_CHANNELS,
 };
 

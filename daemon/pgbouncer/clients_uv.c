@@ -67,7 +67,7 @@ static void tell_lost_addresses(const struct daemon *daemon, const struct cluste
     pgbouncer_set_lost(daemon->pgbouncer, &lost);
 }
 
-/* Their clients get an error now (vip_parting_uv.h), so what they have queued must not run. */
+/* Their clients get an error now (vip/parting_uv.h), so what they have queued must not run. */
 static void give_up_addresses(const struct daemon *daemon)
 {
     struct stuck_addresses lost;

@@ -1,8 +1,8 @@
 #include <errno.h>
 
 #include "base/ip_sys.h"
-#include "daemon/vip_syn_queue_sys.h"
-#include "daemon/vip_syn_rules_sys.h"
+#include "daemon/vip/syn_queue_sys.h"
+#include "daemon/vip/syn_rules_sys.h"
 #include "tests/lib/test.h"
 
 /* A request that outgrew its buffer would end the daemon. Without a socket it is only built. */

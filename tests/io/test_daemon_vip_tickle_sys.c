@@ -2,7 +2,7 @@
 #include <unistd.h>
 
 #include "base/ip_sys.h"
-#include "daemon/vip_tickle_sys.h"
+#include "daemon/vip/tickle_sys.h"
 #include "tests/lib/test.h"
 
 static uint16_t port_of(int fd)

@@ -1,4 +1,4 @@
-#include "daemon/vip_syn.h"
+#include "daemon/vip/syn.h"
 
 #include <string.h>
 

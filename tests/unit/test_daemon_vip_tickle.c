@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "daemon/vip_tickle.h"
+#include "daemon/vip/tickle.h"
 #include "tests/lib/test.h"
 
 static uint8_t bytes[TICKLE_REPORT_MAX];

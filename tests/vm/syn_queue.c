@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "base/ip_sys.h"
-#include "daemon/vip_syn_queue_sys.h"
+#include "daemon/vip/syn_queue_sys.h"
 
 #define PORT    5432
 #define MOST_MS 60000

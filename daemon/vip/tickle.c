@@ -1,10 +1,10 @@
-#include "daemon/vip_tickle.h"
+#include "daemon/vip/tickle.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/bytes.h"
-#include "daemon/vip_syn.h"
+#include "daemon/vip/syn.h"
 
 #define KIND_REPORT  1
 #define FLAG_SETTLED 1

@@ -1,4 +1,4 @@
-#include "daemon/vip_tickle_sys.h"
+#include "daemon/vip/tickle_sys.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -19,7 +19,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/ip_sys.h"
-#include "daemon/netlink_sys.h"
+#include "daemon/vip/netlink_sys.h"
 
 #define ANSWER_BYTES 32768 /* The kernel fills no larger part of a list. */
 #define EXPECT_S     3     /* A client has this long for its answer. */

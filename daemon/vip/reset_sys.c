@@ -1,4 +1,4 @@
-#include "daemon/vip_reset_sys.h"
+#include "daemon/vip/reset_sys.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -16,8 +16,8 @@
 #include "base/clock_sys.h"
 #include "base/ip_sys.h"
 #include "base/time.h"
-#include "daemon/raw_packet_sys.h"
-#include "daemon/vip_syn.h"
+#include "daemon/vip/raw_packet_sys.h"
+#include "daemon/vip/syn.h"
 #include "pgctl/os/connection_sys.h"
 
 #define BATCH     100 /* Segments in one go ... */

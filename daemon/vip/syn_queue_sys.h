@@ -1,5 +1,5 @@
 /*
- * daemon/vip_syn_queue_sys.h - SYNs for the floating addresses wait in a queue of the kernel, and
+ * daemon/vip/syn_queue_sys.h - SYNs for the floating addresses wait in a queue of the kernel, and
  * then go on to the node that has the addresses. That node answers the clients, which notice
  * nothing but a slow connect.
  *

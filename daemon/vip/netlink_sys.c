@@ -1,4 +1,4 @@
-#include "daemon/netlink_sys.h"
+#include "daemon/vip/netlink_sys.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

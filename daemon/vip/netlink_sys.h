@@ -1,8 +1,8 @@
 /*
- * daemon/netlink_sys.h - requests to the packet filter of the kernel.
+ * daemon/vip/netlink_sys.h - requests to the packet filter of the kernel.
  */
-#ifndef PGBATON_DAEMON_NETLINK_SYS_H
-#define PGBATON_DAEMON_NETLINK_SYS_H
+#ifndef PGBATON_DAEMON_VIP_NETLINK_SYS_H
+#define PGBATON_DAEMON_VIP_NETLINK_SYS_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,16 +1,16 @@
 /*
- * daemon/vip_parting_uv.h - what the last holder of the floating addresses does for its sessions.
+ * daemon/vip/parting_uv.h - what the last holder of the floating addresses does for its sessions.
  *
  * Once the addresses have left, no session can begin here any more. So a list that is made then is
  * complete, and the next holder gets it. While there is no next holder, this node ends each session
- * itself that cannot go on (vip_reset_sys.h).
+ * itself that cannot go on (reset_sys.h).
  */
 #ifndef PGBATON_DAEMON_VIP_PARTING_UV_H
 #define PGBATON_DAEMON_VIP_PARTING_UV_H
 
 #include <uv.h>
 
-#include "daemon/vip_tickle_sys.h"
+#include "daemon/vip/tickle_sys.h"
 
 struct parting;
 

@@ -1,4 +1,4 @@
-#include "daemon/raw_packet_sys.h"
+#include "daemon/vip/raw_packet_sys.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -1,6 +1,6 @@
 /*
- * daemon/vip_tickle.h - the report of the sessions at a floating address, and the segment that ends
- * one of them. Pure. vip_tickle_uv.c says what they are for.
+ * daemon/vip/tickle.h - the report of the sessions at a floating address, and the segment that ends
+ * one of them. Pure. tickle_uv.c says what they are for.
  *
  *   0  kind, which is 1    2  epoch     18  groups, until the end
  *   1  flags              10  holder

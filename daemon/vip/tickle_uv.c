@@ -4,12 +4,12 @@
  * the next holder sends each client a segment with wrong numbers. The client corrects them, and our
  * kernel, which has no such connection, answers with a reset that has the right ones.
  *
- * vip_parting_uv.h has the part of a holder that still runs when the address leaves it.
+ * parting_uv.h has the part of a holder that still runs when the address leaves it.
  *
  * All of this is best effort, and no failover waits for it. A worker thread does what grows with
  * the sessions, one job at a time.
  */
-#include "daemon/vip_tickle_uv.h"
+#include "daemon/vip/tickle_uv.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,8 +25,8 @@
 #include "base/time.h"
 #include "conf/value.h"
 #include "daemon/daemon_impl_uv.h"
-#include "daemon/vip_parting_uv.h"
-#include "daemon/vip_tickle_sys.h"
+#include "daemon/vip/parting_uv.h"
+#include "daemon/vip/tickle_sys.h"
 #include "ha/report/view.h"
 
 /* The holder looks this often, unless that would take too much of a processor or of the link. */

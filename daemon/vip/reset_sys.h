@@ -1,8 +1,8 @@
 /*
- * daemon/vip_reset_sys.h - ends sessions at a floating address that no machine has.
+ * daemon/vip/reset_sys.h - ends sessions at a floating address that no machine has.
  *
  * The kernel sends nothing from an address that it has lost, and a client takes a reset only if it
- * has the right number. So we send the segment of vip_tickle.h ourselves. The client's answer has
+ * has the right number. So we send the segment of tickle.h ourselves. The client's answer has
  * that number, and still comes to this machine, because nobody else has announced the address.
  *
  * The address stays off the machine. The work waits for clients, so only a worker thread does it.
@@ -10,7 +10,7 @@
 #ifndef PGBATON_DAEMON_VIP_RESET_SYS_H
 #define PGBATON_DAEMON_VIP_RESET_SYS_H
 
-#include "daemon/vip_tickle_sys.h"
+#include "daemon/vip/tickle_sys.h"
 
 /* The caller has both arrays. */
 struct reset_list {

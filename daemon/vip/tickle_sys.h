@@ -1,5 +1,5 @@
 /*
- * daemon/vip_tickle_sys.h - asks the kernel for the sessions at the floating addresses, and sends
+ * daemon/vip/tickle_sys.h - asks the kernel for the sessions at the floating addresses, and sends
  * the segments. The cost grows with the sessions, so only a worker thread calls these functions.
  *
  * They need CAP_NET_RAW and CAP_NET_ADMIN, as the addresses themselves do.
@@ -8,7 +8,7 @@
 #define PGBATON_DAEMON_VIP_TICKLE_SYS_H
 
 #include "base/status.h"
-#include "daemon/vip_tickle.h"
+#include "daemon/vip/tickle.h"
 
 #define TICKLE_ADDRESSES_MAX 4
 

@@ -1,5 +1,5 @@
 /*
- * daemon/vip_syn.h - the first packet of a TCP connection, as it comes from the network. Pure.
+ * daemon/vip/syn.h - the first packet of a TCP connection, as it comes from the network. Pure.
  */
 #ifndef PGBATON_DAEMON_VIP_SYN_H
 #define PGBATON_DAEMON_VIP_SYN_H

@@ -15,7 +15,7 @@
  * comes before the connection tracking and the firewall, so a SYN that goes on here meets both as
  * if it had just arrived.
  */
-#include "daemon/vip_syn_rules_sys.h"
+#include "daemon/vip/syn_rules_sys.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -28,8 +28,8 @@
 #include <stdbool.h>
 
 #include "base/text.h"
-#include "daemon/netlink_sys.h"
-#include "daemon/vip_syn.h"
+#include "daemon/vip/netlink_sys.h"
+#include "daemon/vip/syn.h"
 
 #define CHAIN    "hold_logins"
 #define PORTS    "ports"

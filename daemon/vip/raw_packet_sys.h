@@ -1,8 +1,8 @@
 /*
- * daemon/raw_packet_sys.h - sends a packet whose source is not an address of this machine.
+ * daemon/vip/raw_packet_sys.h - sends a packet whose source is not an address of this machine.
  */
-#ifndef PGBATON_DAEMON_RAW_PACKET_SYS_H
-#define PGBATON_DAEMON_RAW_PACKET_SYS_H
+#ifndef PGBATON_DAEMON_VIP_RAW_PACKET_SYS_H
+#define PGBATON_DAEMON_VIP_RAW_PACKET_SYS_H
 
 #include <stddef.h>
 #include <stdint.h>

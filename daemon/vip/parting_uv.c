@@ -2,14 +2,14 @@
  * All of this is best effort, and neither the guard nor a failover waits for it. A thread does one
  * job at a time.
  */
-#include "daemon/vip_parting_uv.h"
+#include "daemon/vip/parting_uv.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "daemon/vip_reset_sys.h"
+#include "daemon/vip/reset_sys.h"
 #include "pgctl/os/aside_uv.h"
 #include "pgctl/os/vip_interface_sys.h"
 

@@ -2,7 +2,7 @@
  * The kernel keeps each packet, and puts a copy with a finished checksum into our socket. Nobody
  * reads that socket before the release, so a flood of SYNs costs the daemon no time.
  */
-#include "daemon/vip_syn_queue_sys.h"
+#include "daemon/vip/syn_queue_sys.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -19,10 +19,10 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/ip_sys.h"
-#include "daemon/netlink_sys.h"
-#include "daemon/raw_packet_sys.h"
-#include "daemon/vip_syn.h"
-#include "daemon/vip_syn_rules_sys.h"
+#include "daemon/vip/netlink_sys.h"
+#include "daemon/vip/raw_packet_sys.h"
+#include "daemon/vip/syn.h"
+#include "daemon/vip/syn_rules_sys.h"
 
 /* Other programs begin their queues at 0. Each daemon of a machine takes the next free one. */
 #define FIRST_QUEUE 54320

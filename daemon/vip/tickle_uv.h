@@ -1,5 +1,5 @@
 /*
- * daemon/vip_tickle_uv.h - the node that takes the floating address over ends the dead sessions of
+ * daemon/vip/tickle_uv.h - the node that takes the floating address over ends the dead sessions of
  * the old holder. On a node without `vip` these functions do nothing.
  */
 #ifndef PGBATON_DAEMON_VIP_TICKLE_UV_H

@@ -1,6 +1,6 @@
 /*
- * daemon/vip_syn_rules_sys.h - the table of nftables that puts the SYNs for the floating addresses
- * into a queue. vip_syn_queue_sys.h is its only user.
+ * daemon/vip/syn_rules_sys.h - the table of nftables that puts the SYNs for the floating addresses
+ * into a queue. syn_queue_sys.h is its only user.
  *
  * A rule that outlived its cause would be an outage. So it ends in three ways without the daemon's
  * help. The table belongs to its socket, and goes with the process. Each port has a time-out in the
