@@ -30,7 +30,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/guard_uv.h"
 #include "pgctl/local/local_impl_uv.h"
-#include "pgctl/local/monitor/archive/backup_uv.h"
+#include "pgctl/local/monitor/backup/backup_uv.h"
 #include "pgctl/local/monitor/drift/edits_uv.h"
 #include "pgctl/local/monitor/health/probe_uv.h"
 #include "pgctl/local/monitors_uv.h"

@@ -18,7 +18,7 @@ LOCAL = "pgctl/local"
 LAYERS = {LOCAL: 6, f"{LOCAL}/action": 5, f"{LOCAL}/scan": 4, f"{LOCAL}/monitor": 3,
           f"{LOCAL}/slots": 3, f"{LOCAL}/archive": 3,
           f"{LOCAL}/service": 2, f"{LOCAL}/core": 1}
-SUBJECTS = ("archive", "drift", "health", "integrity", "replication")
+SUBJECTS = ("backup", "drift", "health", "integrity", "replication")
 LAYERS |= {f"{LOCAL}/monitor/{subject}": 3 for subject in SUBJECTS}
 
 # backup/ lies below pgctl/ and cli/. Of pgctl/ it uses only PostgreSQL's pure formats.

@@ -1,5 +1,5 @@
 /*
- * Drives backup/schedule/ as pgctl/local/monitor/archive/backup_uv.c does, and calls the checks.
+ * Drives backup/schedule/ as pgctl/local/monitor/backup/backup_uv.c does, and calls the checks.
  */
 #include <stdlib.h>
 #include <string.h>

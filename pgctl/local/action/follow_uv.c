@@ -17,7 +17,7 @@
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
-#include "pgctl/local/monitor/archive/restore_uv.h"
+#include "pgctl/local/monitor/backup/restore_uv.h"
 #include "pgctl/local/monitor/health/libraries_uv.h"
 #include "pgctl/local/monitor/replication/missing_uv.h"
 #include "pgctl/local/monitor/replication/mute_standby_uv.h"

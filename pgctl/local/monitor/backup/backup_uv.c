@@ -1,7 +1,7 @@
 /*
  * Gives backup/schedule/ its facts, and carries its updates out. Nothing is decided here.
  */
-#include "pgctl/local/monitor/archive/backup_uv.h"
+#include "pgctl/local/monitor/backup/backup_uv.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@
 #include "conf/size_sys.h"
 #include "pgctl/local/archive/runner_uv.h"
 #include "pgctl/local/core/problem_uv.h"
-#include "pgctl/local/monitor/archive/backup_task_uv.h"
+#include "pgctl/local/monitor/backup/backup_task_uv.h"
 #include "pgctl/local/monitor/integrity/file_copy_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"

@@ -2,7 +2,7 @@
  * A look has up to three steps: the server tells its command, pgBackRest tells the path, and a job
  * follows the links. The command of auto_backup needs only the first one.
  */
-#include "pgctl/local/monitor/archive/push_path_uv.h"
+#include "pgctl/local/monitor/backup/push_path_uv.h"
 
 #include <errno.h>
 #include <string.h>

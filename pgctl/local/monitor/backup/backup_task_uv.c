@@ -1,4 +1,4 @@
-#include "pgctl/local/monitor/archive/backup_task_uv.h"
+#include "pgctl/local/monitor/backup/backup_task_uv.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * The watch over restore_command. It is left out if it hangs, and limited on the way to a new
  * timeline. Two sites may know each other only by an archive, and what that needs is here too.
  */
-#include "pgctl/local/monitor/archive/restore_uv.h"
+#include "pgctl/local/monitor/backup/restore_uv.h"
 
 #include <signal.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /*
- * pgctl/local/monitor/archive/backup_task_uv.h - runs one task of the schedule of backups.
+ * pgctl/local/monitor/backup/backup_task_uv.h - runs one task of the schedule of backups.
  */
-#ifndef PGBATON_PGCTL_LOCAL_MONITOR_ARCHIVE_BACKUP_TASK_UV_H
-#define PGBATON_PGCTL_LOCAL_MONITOR_ARCHIVE_BACKUP_TASK_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_MONITOR_BACKUP_BACKUP_TASK_UV_H
+#define PGBATON_PGCTL_LOCAL_MONITOR_BACKUP_BACKUP_TASK_UV_H
 
 #include "backup/pgbackrest/output.h"
 #include "backup/schedule/schedule.h"

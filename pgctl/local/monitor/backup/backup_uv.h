@@ -1,8 +1,8 @@
 /*
- * pgctl/local/monitor/archive/backup_uv.h - the backups of auto_backup, which pgBackRest makes.
+ * pgctl/local/monitor/backup/backup_uv.h - the backups of auto_backup, which pgBackRest makes.
  */
-#ifndef PGBATON_PGCTL_LOCAL_MONITOR_ARCHIVE_BACKUP_UV_H
-#define PGBATON_PGCTL_LOCAL_MONITOR_ARCHIVE_BACKUP_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_MONITOR_BACKUP_BACKUP_UV_H
+#define PGBATON_PGCTL_LOCAL_MONITOR_BACKUP_BACKUP_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 

@@ -1,8 +1,8 @@
 /*
- * pgctl/local/monitor/archive/restore_uv.h - restore_command, and the archive of another site.
+ * pgctl/local/monitor/backup/restore_uv.h - restore_command, and the archive of another site.
  */
-#ifndef PGBATON_PGCTL_LOCAL_MONITOR_ARCHIVE_RESTORE_UV_H
-#define PGBATON_PGCTL_LOCAL_MONITOR_ARCHIVE_RESTORE_UV_H
+#ifndef PGBATON_PGCTL_LOCAL_MONITOR_BACKUP_RESTORE_UV_H
+#define PGBATON_PGCTL_LOCAL_MONITOR_BACKUP_RESTORE_UV_H
 
 #include "pgctl/local/local_impl_uv.h"
 
