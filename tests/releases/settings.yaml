@@ -4,7 +4,6 @@
 #   mode     of the file, if not 600
 #   nodes    their number, if not 1
 #   show     parameters whose values on the primary are recorded
-#   since    an earlier release ignores these keys
 #   effects  what the primary must show, if the release starts but cannot show it itself
 
 a file that everybody can read:
@@ -80,11 +79,9 @@ a site, and the keys for sites, caches and slots:
     prewarm_timeout: 5
     manage_synchronized_standby_slots: false
 parameters for the size of a machine:
-  since: dccefd6d
   dcs: {tuned_for: {memory: 512MB, processors: 1}}
   show: [effective_cache_size, work_mem, maintenance_work_mem, max_parallel_workers]
 a copy of the log, and the keys for notices, findings and probes:
-  since: dccefd6d
   file:
     on_event: cat >/dev/null
     on_event_delay: 5
@@ -94,7 +91,6 @@ a copy of the log, and the keys for notices, findings and probes:
   dcs: {accept_findings: [no_backup, "database_closed@n1:shop"], port_probe_interval: 0}
   show: [log_line_prefix]
 the keys for a first start, a lost link, risks and the archive:
-  since: 63fb905d
   nodes: 2
   file:
     raft: {wait_for_partners: true}
@@ -106,7 +102,6 @@ the keys for a first start, a lost link, risks and the archive:
     tuned_for: {memory: 512MB, processors: 1, measured: {memory: 8GB, processors: 4}}
   show: [effective_cache_size, max_parallel_workers]
 the keys for a second password, and for the reach of backups:
-  since: 3e6ab38b
   nodes: 2
   file:
     restapi: {authentication: {next_password: the-next-one}}
@@ -116,5 +111,4 @@ the keys for a second password, and for the reach of backups:
         replication: {next_password: the-next-one}
   dcs: {auto_backup: {keep_days: 7, allow_gap: true}, pgbouncer_nodes: []}
 the key for logins at the VIP:
-  since: 646dc439
   file: {vip_hold_logins: true}

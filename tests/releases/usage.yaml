@@ -9,7 +9,6 @@
 #   statuses  with which the step is kept, if not 0, 200 and 202
 #   changes   the step changes the cluster, so it is taken only once
 #   then      what must follow
-#   level     a release with a lower cluster level takes this path for a health check
 
 # Health checks.
 - {request: "GET /", to: primary, statuses: [200, 503]}
@@ -106,12 +105,12 @@
 - {request: GET /lost, to: replica, read: json}
 - {request: GET /metrics, to: primary, read: metrics}
 - {request: GET /metrics, to: replica, read: metrics}
-- {request: GET /forecast, to: primary, read: json, level: 6}
-- {request: GET /forecast, to: replica, read: json, level: 6}
-- {request: GET /events, to: primary, read: json, level: 6}
-- {request: GET /events, to: replica, read: json, level: 6}
-- {request: GET /lag, to: primary, read: json, level: 6}
-- {request: GET /ui, to: replica, read: words, pattern: '(?i)<!doctype html>', level: 6}
+- {request: GET /forecast, to: primary, read: json}
+- {request: GET /forecast, to: replica, read: json}
+- {request: GET /events, to: primary, read: json}
+- {request: GET /events, to: replica, read: json}
+- {request: GET /lag, to: primary, read: json}
+- {request: GET /ui, to: replica, read: words, pattern: '(?i)<!doctype html>'}
 - {request: GET /failsafe, to: primary, statuses: [502]}
 - {command: list, read: columns}
 - {command: list demo -e, read: columns}
@@ -220,12 +219,11 @@
 - {request: POST /switchover, to: primary, body: {}, statuses: [400]}
 - {request: POST /switchover, to: primary, body: {leader: $replica}, statuses: [412]}
 - {request: DELETE /restart, to: primary, statuses: [404]}
-- {command: switchover demo --site nowhere --force, statuses: [1], level: 7}
+- {command: switchover demo --site nowhere --force, statuses: [1]}
 - request: POST /switchover
   to: primary
   body: {leader: $primary, site: nowhere}
   statuses: [412]
-  level: 7
 - {command: ok-to-stop no-such-member, statuses: [1]}
 - {command: why demo 999, statuses: [1]}
 - {command: remove demo --force, statuses: [1]}

@@ -1,7 +1,8 @@
 """Usage: record_release.py REVISION [PART]...
 
 Builds a release, lets it run, and records in tests/releases/REVISION what it stores, answers and
-takes. A revision that is new is added to tests/releases/list.txt. It needs root, like every lab.
+takes. REVISION is a new release, which is added to tests/releases/list.txt, or the last one in that
+list. It needs root, like every lab.
 The parts are stored, alone, owed, upgraded, usage, production, keys and settings.
 """
 
@@ -23,8 +24,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
 import release_settings  # noqa: E402
 from lab import PATIENCE, ROOT, Lab, clean_environment  # noqa: E402
 from name_server import DOMAIN, NameServer  # noqa: E402
-from release import (  # noqa: E402
-    FIRST_WITH_BACKUPS, FIRST_WITH_OWED_WAL, FOLDER, RELEASES, Release, run, switch)
+from release import FOLDER, NEWEST, RELEASES, Release, run, switch  # noqa: E402
 from release_production import production_lab  # noqa: E402
 from release_usage import Step, User  # noqa: E402
 
@@ -63,9 +63,8 @@ def pack(release: Release, name: str, lab: Lab, names: tuple[str, ...] = STORED)
 
 def cluster_level(release: Release) -> int:
     [path] = (release.source() / "ha").rglob("cluster.h")
-    header = path.read_text()
-    found = re.search(r"#define CLUSTER_LEVEL +(\d+)", header)
-    return int(found[1]) if found else 0
+    [level] = re.findall(r"#define CLUSTER_LEVEL +(\d+)", path.read_text())
+    return int(level)
 
 
 def lose_a_transaction(lab: Lab) -> None:
@@ -110,27 +109,21 @@ def fill_a_snapshot(lab: Lab) -> None:
         lab.patch_config({"maximum_lag_on_failover": 2_000_000 + number})
 
 
-def make_history(lab: Lab, level: int) -> None:
-    """Afterwards a store has a snapshot, and entries of most kinds behind it.
-
-    Synchronous commits came with level 2, and the pause with level 3.
-    """
+def make_history(lab: Lab) -> None:
+    """Afterwards a store has a snapshot, and entries of most kinds behind it."""
     switch(lab, lab.replicas()[0])
     lose_a_transaction(lab)
-    if level >= 2:
-        lab.patch_config({"synchronous_mode": "quorum"})
-        lab.wait_until_synchronous()
+    lab.patch_config({"synchronous_mode": "quorum"})
+    lab.wait_until_synchronous()
     fill_a_snapshot(lab)
     switch(lab, lab.replicas()[0])
-    if level >= 2:
-        lab.wait_until_synchronous()
+    lab.wait_until_synchronous()
     lab.patch_config({"ttl": 9, "postgresql": {"parameters": {"application_name": "Zürich"}}})
     later = {"leader": lab.primary(), "candidate": lab.replicas()[0]}
     later["scheduled_at"] = "2099-01-01T00:00:00+00:00"
     status, text = lab.rest(later["leader"], "/switchover", "POST", later)
     assert status == 202, text
-    if level >= 3:
-        lab.patch_config({"pause": True})
+    lab.patch_config({"pause": True})
 
 
 def settled_states(lab: Lab) -> dict[str, Any] | None:
@@ -155,22 +148,20 @@ def record_stored(release: Release) -> None:
     with release.lab(dcs, **options) as lab, host_names(lab) as hosts:
         lab.start()
         lab.wait_until_healthy()
-        copied = start_a_copy(lab) if level >= 6 else None
-        make_history(lab, level)
+        copied = start_a_copy(lab)
+        make_history(lab)
         # A pause and a new ttl take several entries.
         lab.wait_while(lab.is_healthy, 10, "the cluster stays whole")
         primary = lab.primary()
         said = ask_the_primary(lab, level)
         said["states"] = lab.wait_for(lambda: settled_states(lab), "the same log everywhere")
-        if level > 0:
-            said["lost"] = {name: lab.rest(name, "/lost")[1] for name in lab.nodes}
-            ctl = (release.programs() / "pgbatonctl", "-c", lab.nodes[primary].settings_file)
-            dump = run(lab, *ctl, "state", "dump")
-            assert dump.returncode == 0, dump.stderr
-            (release.folder / "state-dump.yaml").write_text(dump.stdout)
-        if level >= 6:
-            said["events"] = {name: lab.rest(name, "/events")[1] for name in lab.nodes}
-            said |= {"hosts": hosts, "copied": copied}
+        said["lost"] = {name: lab.rest(name, "/lost")[1] for name in lab.nodes}
+        ctl = (release.programs() / "pgbatonctl", "-c", lab.nodes[primary].settings_file)
+        dump = run(lab, *ctl, "state", "dump")
+        assert dump.returncode == 0, dump.stderr
+        (release.folder / "state-dump.yaml").write_text(dump.stdout)
+        said["events"] = {name: lab.rest(name, "/events")[1] for name in lab.nodes}
+        said |= {"hosts": hosts, "copied": copied}
         for name in lab.nodes:  # Else the last ones would notice the end of the first.
             lab.signal_daemon(name, signal.SIGSTOP)
         for name in lab.nodes:
@@ -180,10 +171,8 @@ def record_stored(release: Release) -> None:
 
 
 def record_alone(release: Release) -> None:
-    """The daemons are stopped one by one, the primary last. Since level 6 it takes their votes."""
+    """The daemons are stopped one by one, the primary last. It takes their votes."""
     level = cluster_level(release)
-    if level < 6:
-        return
     with release.lab({"synchronous_mode": "quorum"}) as lab:
         lab.start()
         lab.wait_until_synchronous()
@@ -202,8 +191,6 @@ def record_alone(release: Release) -> None:
 
 def record_owed(release: Release) -> None:
     """The only node stops for a reboot, and leaves its last WAL for the next start to archive."""
-    if not release.is_since(FIRST_WITH_OWED_WAL):
-        return
     with release.lab({"hand_over_archiving": True}, names=("n1",)) as lab:
         node = lab.nodes["n1"]
         command = f"test ! -e {node.home}/away && cp %p '{node.home}/Zürich-%f'"
@@ -252,9 +239,7 @@ def upgrade_postgresql(release: Release, lab: Lab, name: str) -> None:
 
 
 def record_upgraded(release: Release) -> None:
-    """A major upgrade begins a new store. Since level 6 it leaves the history beside it."""
-    if cluster_level(release) < 6:
-        return
+    """A major upgrade begins a new store. It leaves the history beside it."""
     with release.lab(names=("n1", "n2")) as lab:
         lab.start()
         lab.wait_until_healthy()
@@ -277,8 +262,6 @@ def take_steps(release: Release, user: User, name: str) -> list[Step]:
     """Returns those steps of this file that the release can do, each with its answer."""
     lab, steps = user.lab, []
     for step in yaml.safe_load((FOLDER / name).read_text()):
-        if step.get("level", 0) > cluster_level(release):
-            continue
         if "until" in step:
             lab.wait_for(lambda: user.take(step) and step["until"] in user.text, step["until"])
         if not step.get("changes"):
@@ -301,8 +284,6 @@ def record_usage(release: Release) -> None:
 
 
 def record_production(release: Release) -> None:
-    if not release.is_since(FIRST_WITH_BACKUPS):
-        return
     with production_lab(release.programs()) as (lab, _):
         lab.start()
         lab.wait_until_synchronous()
@@ -343,13 +324,21 @@ def record_keys(release: Release) -> None:
 def record_settings(release: Release) -> None:
     files = {}
     for name, case in yaml.safe_load((FOLDER / "settings.yaml").read_text()).items():
-        if "since" in case and not release.is_since(case["since"]):
-            continue
         if effects := find_effects(release.programs(), case):
             files[name] = case | {"effects": effects}
         else:
             print(f"left out: {name}")
     write(release, "settings", files)
+
+
+def retire(previous: Release, release: Release) -> None:
+    """Removes what only the last release needs, except for the values that the new one lacks."""
+    path, named = FOLDER / "older-keys.json", release.recorded("keys")["values"]
+    cases = json.loads(path.read_text()) + previous.recorded("keys")["values"]
+    older = [case for case in cases if case not in named]
+    path.write_text(json.dumps(older, indent=1, ensure_ascii=False) + "\n")
+    for name in ("usage", "production", "keys"):
+        (previous.folder / f"{name}.json").unlink()
 
 
 def main(arguments: list[str]) -> None:
@@ -366,11 +355,14 @@ def main(arguments: list[str]) -> None:
     if not arguments or not set(arguments[1:]) <= set(parts):
         sys.exit(__doc__)
     release = Release(arguments[0])
+    if release in RELEASES[:-1]:
+        sys.exit(f"{release} is older than the last release, so its recordings are final")
     release.programs()
     release.folder.mkdir(exist_ok=True)
     for name in arguments[1:] or parts:
         parts[name](release)
-    if release not in RELEASES:
+    if release not in RELEASES and not arguments[1:]:
+        retire(NEWEST, release)
         with open(FOLDER / "list.txt", "a") as file:
             print(release, file=file)
 
