@@ -396,9 +396,7 @@ class Baton(Deployment):
         machine.boot()
         mount_repository(machine)
         pgbouncers.install(machine)
-        # The last release may be older than the watcher.
-        is_watched = (machine.root / "etc/systemd/system" / pgbouncers.WATCH_UNIT).exists()
-        self.run(name, "systemctl", "boot" if is_watched else "restart", pgbouncers.UNIT)
+        self.run(name, "systemctl", "boot", pgbouncers.UNIT)
         self.start_daemon(name)
 
 

@@ -9,7 +9,6 @@ import pytest
 import repository as repositories
 from auto_backup_helpers import kept
 from lab import AlwaysBareLab, own_by_postgres
-from release import Release
 from repository import Repository, archive_a_segment
 
 
@@ -261,11 +260,3 @@ def test_a_rewind_fetches_from_the_archive_the_wal_that_it_lacks(lab, repository
     lab.recover()
     log = old.log.read_text()[begin:]
     assert 'action="rewind" done' in log and "action: clone" not in log
-
-
-@pytest.mark.long
-def test_backups_are_refused_while_a_member_would_ignore_them():
-    with AlwaysBareLab(("n1", "n2")) as lab:
-        lab.nodes["n2"].command = (str(Release("fcc3b0b5").programs() / "pgbaton"),)
-        lab.recover()
-        assert "n2 runs pgbaton 0.3.0" in refusal(lab, "enable", str(lab.nodes["n1"].home))

@@ -222,9 +222,9 @@ def test_the_question_warns_of_a_running_backup(lab):
 
 
 @pytest.mark.long
-def test_a_successor_of_the_first_release_with_backups_archives_the_rest(lab):
+def test_a_successor_of_the_last_release_archives_the_rest(lab):
     older = lab.replicas()[0]
-    lab.nodes[older].command = (str(release.WITH_BACKUPS[0].programs() / "pgbaton"),)
+    lab.nodes[older].command = (str(release.NEWEST.programs() / "pgbaton"),)
     lab.stop_daemon(older)
     lab.start(older)
     lab.wait_until_synchronous()

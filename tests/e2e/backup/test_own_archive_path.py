@@ -8,13 +8,10 @@ import manual
 import one_server
 import repository as repositories
 from host import OWN_MAJOR
-from lab import BareLab, Lab
+from lab import Lab
 from one_server import DATA, ETC, begin, finish, refuse, sql, succeed
-from release import FIRST_WITH_SOURCES, Release
 
 PUSH = "pgbackrest --stanza=demo archive-push %p"
-# The last release that does not compare pg1-path with its data directory.
-OLDER = Release(FIRST_WITH_SOURCES)
 
 
 def blamed(lab):
@@ -101,20 +98,3 @@ def test_join_and_backup_enable_name_the_path_of_a_converted_server():
         adding, code = begin(n1, manual.here("pgbatonctl member add n4=10.0.0.4"))
         assert remedy in succeed(n4, join, code)
         finish(adding)
-
-
-@pytest.mark.long
-@pytest.mark.bare("that release may not know all that `setup` writes now")
-def test_an_older_node_is_not_blamed_and_shows_the_finding_of_a_newer_one():
-    parameters = {"archive_mode": "on", "archive_command": PUSH}
-    with BareLab(dcs={"postgresql": {"parameters": parameters}}) as lab:
-        lab.node("n1").command = (str(OLDER.programs() / "pgbaton"),)
-        repositories.equip(lab)
-        for name in ("n1", "n2"):
-            node = lab.node(name)
-            (node.dir / "pgbackrest.conf").write_text(f"[demo]\npg1-path={node.data}\n")
-        lab.start()
-        lab.wait_until_healthy()
-        assert "is not set" in lab.wait_for(lambda: blamed(lab).get("n3"), "the finding")["text"]
-        assert set(blamed(lab)) == {"n3"}
-        lab.ctl("ok-to-stop", "--wait", lab.replicas()[0], on="n1")

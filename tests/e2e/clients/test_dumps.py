@@ -9,7 +9,7 @@ import pytest
 
 import manual
 from lab import PATIENCE, POSTGRES_PROGRAMS, ROOT, BareLab, clean_environment, dsn, own_by_postgres
-from release import LEVEL_6, RELEASES, install
+from release import RELEASES, install
 
 FUNCTION = "pg_logical_emit_message"
 FORMS = f"FUNCTION {FUNCTION}(boolean, text, text), {FUNCTION}(boolean, text, bytea)"
@@ -130,36 +130,6 @@ def test_a_key_limits_messages_and_the_manual_undoes_that(server_port):
         assert "not changed" not in undo(lab)
         assert_plain(lab, server_port, "copy")
 
-
-@pytest.mark.long
-def test_the_rights_in_a_cluster_of_a_release_stay_and_are_in_no_dump():
-    changes = {
-        "without_row": f"DELETE FROM {ROWS}",
-        "for_one": f"GRANT EXECUTE ON {FORMS} TO connector",
-        "for_all": f"GRANT EXECUTE ON {FORMS} TO PUBLIC",
-        "postgres": f"GRANT EXECUTE ON {FORMS} TO PUBLIC",
-    }
-    with LEVEL_6.lab(names=("n1",)) as lab:
-        begin(lab)
-        lab.ctl("pause", "--wait")  # The daemon changes no database meanwhile.
-        rights = {}
-        for database, change in changes.items():
-            if database != "postgres":
-                lab.sql("n1", f"CREATE DATABASE {database} TEMPLATE template0")
-            lab.sql(address(lab, database), change)
-            rights[database] = lab.sql(address(lab, database), RIGHTS)
-            assert FUNCTION in dump(lab, database)
-        lab.stop_daemon("n1")
-        install(lab, "n1")
-        lab.start()
-        lab.wait_for_primary()
-        lab.ctl("resume")
-        lab.wait_for(lambda: '"for_all" the rights' in lab.node("n1").log.read_text(), "the visits")
-        for database in changes:
-            assert FUNCTION not in dump(lab, database)
-            assert lab.sql(address(lab, database), RIGHTS) == rights[database]
-        assert lab.sql(address(lab, "for_all"), f"SELECT 1 FROM {ROWS}") == []
-
         page = (ROOT / "docs/dev/threat-model.md").read_text()
-        lab.sql(address(lab, "for_all"), re.search("```sql\n(.*?)```", page, re.DOTALL)[1])
-        assert_limited(lab, "for_all")
+        lab.sql(address(lab, "copy"), re.search("```sql\n(.*?)```", page, re.DOTALL)[1])
+        assert_limited(lab, "copy")

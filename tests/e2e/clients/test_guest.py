@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from lab import POSTGRES_PROGRAMS, BareLab, own_by_postgres
-from release import LEVEL_6, install
+from release import Release, install
 
 PLACEHOLDER = "__patroni_strict_sync_replica_placeholder__"
 SLOT = "SELECT slot_name FROM pg_replication_slots WHERE confirmed_flush_lsn IS NOT NULL"
@@ -144,7 +144,7 @@ def test_strict_mode_without_a_replica_has_patronis_name_even_after_a_release():
         query = "SHOW synchronous_standby_names"
         lab.wait_for(lambda: lab.try_sql("n1", query) == [(names,)], names)
 
-    with LEVEL_6.lab(names=("n1",)) as lab:
+    with Release("8b6b8be8").lab(names=("n1",)) as lab:
         lab.start()
         lab.wait_for_primary()
         lab.patch_config({"synchronous_mode": True, "synchronous_mode_strict": True})

@@ -17,9 +17,8 @@ import pytest
 import pooler
 import shipped
 from haproxy_helpers import servers
-from lab import PASSWORD, PATIENCE, USER, WRITE_PORT, AlwaysBareLab, dsn, own_by_postgres
+from lab import PASSWORD, PATIENCE, USER, WRITE_PORT, dsn, own_by_postgres
 from quick_start import QuickStartLab
-from release import Release
 from switchover import switch_over
 
 WRITE = "SELECT pg_current_xact_id()"
@@ -151,15 +150,6 @@ def test_a_session_outlives_a_killed_daemon_and_a_login_waits_for_the_next_one(p
         lab.start(primary)
         assert login.result(PATIENCE)
         session.cursor().execute(WRITE)
-
-
-@pytest.mark.long
-def test_logins_wait_before_daemons_that_do_not_announce_a_stop():
-    daemon = (str(Release("3e6ab38b").programs() / "pgbaton"),)
-    with AlwaysBareLab(daemon=daemon, dcs={"synchronous_mode": "quorum"}) as lab:
-        lab.start()
-        lab.wait_until_healthy()
-        assert_a_login_waits(lab, switch_over)
 
 
 @contextlib.contextmanager

@@ -21,7 +21,6 @@ import psycopg2.extras
 import pytest
 
 from lab import POSTGRES_PORT, BareLab, Lab, dsn, now
-from release import Release
 from router import VIP6, add_ipv6, put_behind_router, run
 
 VIP = "10.77.0.50"
@@ -299,19 +298,3 @@ def test_two_thousand_clients_of_the_pooler_are_ended(lab: Lab) -> None:
     finally:
         for end in [door, *(end for pair in pairs for end in pair)]:
             end.close()
-
-
-@pytest.mark.long
-@pytest.mark.bare("0.3.0 knows no authority")
-def test_an_older_node_ignores_the_reports_and_check_names_it(lab: Lab) -> None:
-    name = lab.replicas()[0]
-    node, command = lab.nodes[name], lab.nodes[name].command
-    try:
-        node.command = (str(Release("fcc3b0b5").programs() / "pgbaton"),)
-        lab.kill_daemon(name)
-        lab.recover()
-        with lab.undisturbed(), waiting(lab, plain=("client", VIP)):
-            assert any(name in line and "has a version" in line for line in checked(lab))
-    finally:
-        node.command = command
-        lab.kill_daemon(name)

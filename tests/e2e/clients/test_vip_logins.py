@@ -22,7 +22,7 @@ import pytest
 
 import pooler
 from lab import POSTGRES_PORT, Lab, dsn
-from release import Release
+from release import NEWEST
 from router import VIP6, add_ipv6, put_behind_router, run
 from shipped import VIP
 from switchover import switch_over
@@ -366,10 +366,9 @@ def test_logins_reach_a_successor_of_the_last_release(lab: Lab) -> None:
     name = lab.replicas()[0]
     node, command = lab.nodes[name], lab.nodes[name].command
     try:
-        node.command = (str(Release("3e6ab38b").programs() / "pgbaton"),)
+        node.command = (str(NEWEST.programs() / "pgbaton"),)
         lab.kill_daemon(name)
         lab.recover()
-        assert any(name in line and "its version" in line for line in checked(lab))
         with in_the_middle_of(
                 lab, lambda lab: lab.ctl("switchover", "--candidate", name, "--force")) as old:
             logins = begin_waiting(lab, old, [PLAIN])

@@ -12,7 +12,6 @@ import pytest
 
 from cli_helpers import make_cluster  # noqa: F401
 from lab import BUILD as PROGRAMS, clean_environment
-from release import Release, switch, upgrade
 
 SECRET = "card-4111"
 BUILD = r'CREATE INDEX CONCURRENTLY of the role "app" in the database "postgres" \(pid \d+, for \d'
@@ -210,27 +209,3 @@ def test_a_migration_counts_after_a_minute_and_backups_and_idle_sessions_never(l
                             told["text"])
         lab.ctl("restart", "demo", sessions.primary, "--force")
     assert "Repair" not in wait_for_story(lab, "n1", "restarted.*Ended: +a writing transaction")
-
-
-@pytest.mark.long
-def test_an_older_primary_cannot_tell_and_an_older_replica_is_passed_by():
-    with Release("3e6ab38b").lab() as lab:
-        lab.start()
-        lab.wait_until_healthy()
-        old, (new, other) = lab.wait_for_primary(), lab.replicas()
-        upgrade(lab, new)
-        said = lab.ctl("ok-to-stop", "--wait", old, on=new).stdout
-        assert "may stop" in said and "it is not known whether" in said
-        for words in ("switchover --force", f"ok-to-stop --wait {old}"):
-            done = lab.ctl(*words.split(), "--defer", "1h", on=new, check=False)
-            assert done.returncode == 1 and f"upgrade {old}" in done.stdout + done.stderr
-
-        switch(lab, new)
-        with Sessions(lab) as sessions:
-            sessions.build_index()
-            lab.wait_for(lambda: work(lab, new).get("count"), "the build")
-            done = lab.ctl("switchover", "--force", "--defer", "0", on=other, check=False)
-            assert done.returncode == 1 and re.search(BUILD, done.stderr)
-            switch(lab, old)
-        upgrade(lab, old)  # `why` asks the primary, which now learns what it has skipped.
-        wait_for_story(lab, new, f"Ended: +{BUILD}")

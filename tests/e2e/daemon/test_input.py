@@ -6,7 +6,6 @@ import subprocess
 import pytest
 
 from lab import ROOT, BareLab, own_by_postgres
-from release import Release, upgrade
 
 BOM = "\ufeff"
 RAFT_PASSWORD = "lab-raft-password-of-some-length"
@@ -63,19 +62,6 @@ def test_programs_of_another_major_version_are_named_as_such(pair):
     node.settings_file.write_text(settings)
     pair.ctl("reload", "--force")
     pair.wait_until_healthy()
-
-
-@pytest.mark.long
-def test_a_cluster_that_has_taken_the_mark_for_a_part_of_its_password_is_upgraded():
-    with Release("fcc3b0b5").lab() as lab:
-        for node in lab.nodes.values():
-            give_password_file(node, f"{BOM}{RAFT_PASSWORD}\n")
-        lab.start()
-        lab.wait_until_healthy()
-        with lab.undisturbed():
-            for name in [*lab.replicas(), lab.primary()]:
-                upgrade(lab, name)
-        assert lab.voters() == set(lab.nodes)
 
 
 def test_the_image_needs_nothing_that_only_buildkit_has():

@@ -4,7 +4,6 @@ import pytest
 
 import net
 from lab import RAFT_PORT, BareLab
-from release import LEVEL_5, upgrade
 
 LINES = [f"host db_{i:04} user_{i:04} 10.{i // 256}.{i % 256}.0/24 scram-sha-256"
          for i in range(2000)]
@@ -57,25 +56,6 @@ def test_large_settings_arrive_whole():
         assert lab.sql(replica, "SHOW app.setting_999") == [("999",)]
         count = "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'permanent%%'"
         lab.wait_for(lambda: lab.sql(replica, count) == [(len(SLOTS),)], "each slot")
-
-
-@pytest.mark.long
-def test_a_large_configuration_waits_for_the_upgrade_of_the_last_member():
-    change = {"postgresql": {"pg_hba": LINES}}
-    with LEVEL_5.lab() as lab:
-        lab.start()
-        lab.wait_until_healthy()
-        first, second = lab.replicas()
-        old = lab.primary()
-        lab.nodes[first].change_settings({"tags": TAGS})
-        upgrade(lab, first)
-        upgrade(lab, second)
-        lab.wait_until_healthy()
-        assert member(lab, old, first)["state"] == "streaming"
-        code, said = lab.rest(first, "/config", "PATCH", change)
-        assert code == 400 and f'member "{old}" takes a configuration of at most' in str(said)
-        upgrade(lab, old)
-        lab.wait_for(lambda: lab.rest(first, "/config", "PATCH", change)[0] == 200, "the change")
 
 
 @pytest.mark.long

@@ -9,7 +9,6 @@ import pytest
 
 import net
 from lab import ROOT, BareLab, now
-from release import LEVEL_5, primary_last, switch, upgrade
 from suspension_helpers import cut_all_links, cut_off, suspension, wait_for_state
 
 sys.path.append(str(ROOT / "tests/jepsen"))
@@ -141,36 +140,3 @@ def test_it_survives_a_restart_of_its_daemon_and_not_its_death():
         wait_for_state(lab, primary, "suspended")
         lab.kill_daemon(primary)
         lab.wait_for(lambda: lab.nodes[primary].postmaster() is None, "the end of PostgreSQL")
-
-
-def assert_stopped_at_the_fence(lab):
-    primary = cut_all_links(lab)
-    lab.wait_for(lambda: lab.nodes[primary].postmaster() is None, "the end of PostgreSQL")
-    assert "is frozen" not in lab.nodes[primary].log.read_text()
-    lab.recover()
-
-
-@pytest.mark.long
-def test_beside_an_older_guard_or_daemon_the_fence_stops_it_as_before():
-    with LEVEL_5.lab(PATIENT) as lab:
-        lab.start()
-        lab.wait_until_healthy()
-        for name in primary_last(lab):
-            upgrade(lab, name)
-        assert not lab.state(lab.primary())["guard"]["can_freeze"]
-        assert_stopped_at_the_fence(lab)
-
-        # Each start of PostgreSQL brings the new guard.
-        primary = lab.replicas()[0]
-        assert lab.rest(primary, "/restart", "POST", {})[0] == 200
-        lab.wait_until_healthy()
-        switch(lab, primary)
-        assert lab.state(primary)["guard"]["can_freeze"]
-        cut_all_links(lab)
-        wait_for_state(lab, primary, "suspended")
-        lab.kill_daemon(primary)
-        lab.nodes[primary].command = (str(LEVEL_5.programs() / "pgbaton"),)
-        lab.start(primary)
-        lab.wait_for(lambda: lab.nodes[primary].postmaster() is None, "the end of PostgreSQL")
-        lab.wait_for(lambda: lab.state(primary)["guard"]["ok"], "the old daemon to read the guard")
-        assert "is thawed" not in lab.nodes[primary].log.read_text()

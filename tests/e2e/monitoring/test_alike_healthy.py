@@ -4,12 +4,9 @@ import pytest
 
 import unlike
 from lab import Lab
-from release import FIRST_WITH_SOURCES, Release
+from release import NEWEST
 
 pytestmark = pytest.mark.long
-
-# The last release that tells neither its parameters nor its edits.
-OLDER = Release(FIRST_WITH_SOURCES)
 
 
 def they_run(lab, names):
@@ -67,10 +64,10 @@ def test_unequal_machines_a_witness_and_a_node_for_reports():
         assert not list(lab.dir.glob("*/raft/pg_hba*"))
 
 
-def test_an_older_node_and_its_upgrade():
+def test_a_node_of_the_last_release_and_its_upgrade():
     with Lab(dcs={"ttl": 10}) as lab:
         older = lab.nodes["n3"]
-        current, older.command = older.command, (str(OLDER.programs() / "pgbaton"),)
+        current, older.command = older.command, (str(NEWEST.programs() / "pgbaton"),)
         lab.start()
         lab.wait_until_healthy()
         with unlike.never(lab, ("n1", "n2")):

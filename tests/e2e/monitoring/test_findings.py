@@ -7,8 +7,7 @@ from typing import Any
 
 import pytest
 
-from lab import API_PASSWORD, API_USER, BareLab, Lab
-from release import ROOT, Release
+from lab import API_PASSWORD, API_USER, ROOT, BareLab, Lab
 
 BROKEN = {"archive_command": "false", "fsync": "off"}
 MENDED = {"archive_command": "true", "fsync": "on"}
@@ -72,23 +71,6 @@ def test_the_route_with_the_details_needs_the_login(lab: Lab) -> None:
         answer = connection.getresponse()
         assert (answer.status, b'"findings_left_out"' in answer.read()) == (200, True)
     connection.close()
-
-
-@pytest.mark.long
-@pytest.mark.bare("0.3.0 knows no authority")
-def test_an_older_node_and_a_newer_one_read_each_other(lab: Lab) -> None:
-    old, new = lab.replicas()
-    node, command = lab.nodes[old], lab.nodes[old].command
-    node.command = (str(Release("fcc3b0b5").programs() / "pgbaton"),)
-    lab.kill_daemon(old)
-    lab.recover()
-    set_parameters(lab, {"fsync": "off"})
-    lab.wait_for(lambda: levels(lab, new, old).get("older_trouble") == "warning", "its text")
-    lab.wait_for(lambda: problem(lab, old, new) == problem(lab, new, old) != "", "the same text")
-    set_parameters(lab, MENDED)
-    node.command = command
-    lab.kill_daemon(old)
-    lab.recover()
 
 
 def test_each_row_has_a_collector() -> None:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from chores_lab import BareChoresLab, ChoresLab, finish
 from lab import PATIENCE
 from operation_driver import Driver, steps_of
-from release import FIRST_WITH_CHORES, Release, primary_last, upgrade
+from release import FIRST_WITH_CHORES, Release, upgrade_stopped
 
 
 class SettingsSet(Driver):
@@ -92,8 +92,7 @@ def cluster_of_the_release(driver: Driver, names: tuple[str, ...]) -> Iterator[C
     lab.other_ctl = programs / "pgbatonctl"
     yield lab
     lab.other_ctl = None
-    for name in primary_last(lab):
-        upgrade(lab, name)
+    upgrade_stopped(lab)
 
 
 class SettingsSetOfRelease(SettingsSet):

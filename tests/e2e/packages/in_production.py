@@ -21,9 +21,8 @@ import authority
 import net
 from appliance import SECONDS, VIP, Appliance, command, prepare
 from install import NAMES, PACKAGES, SETTINGS, find_package, install
-from release import Release
+from release import NEWEST
 
-WITHOUT_PARTS = Release("fcc3b0b5")
 CERTIFICATE = "/var/lib/pgbaton/tls-node.pem"
 COPY = "/var/lib/postgresql/copy"
 AS_POSTGRES = ("runuser", "-u", "postgres", "--", "env", "-C", "/")
@@ -140,8 +139,6 @@ def add_the_parts(site):
         for name in NAMES:
             install(site[name], find_package(PACKAGES))
             site.whole()
-            if name == "n1":
-                assert "upgrade pgbaton on all" in site[name].run("pgbatonctl", "tune", ok=1)
         site.invite("n1", ["pgbatonctl", "tls", "enable"], NAMES[1:],
                     ["pgbatonctl", "tls", "enable", "--from", f"{net.SUBNET}1"])
         said = [site[name].run("pgbatonctl", "tune", "--force") for name in NAMES]
@@ -156,7 +153,7 @@ def test_the_cluster_gets_tls_backups_and_tuning(site):
         assert options == ["--tls", "--backup", "/srv/backup", "--tune"]
         said = site.begin_cluster(find_package(PACKAGES), *options)
     else:
-        site.begin_cluster(WITHOUT_PARTS.package())
+        site.begin_cluster(NEWEST.package())
         said = add_the_parts(site)
     site.whole()
     site.authority.write_text(site.any().run("pgbatonctl", "tls", "authority"))

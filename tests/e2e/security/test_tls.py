@@ -10,9 +10,8 @@ import authority
 import manual
 import net
 from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
-from lab import BUILD, merge
+from lab import merge
 from manual import here
-from release import RELEASES
 from tls_helpers import ENABLE, ENABLE_FROM, NAMES, SETUP, VIP, Cluster, address, finish, succeed
 
 NODE_FILE = "var/lib/pgbaton/tls-node.pem"
@@ -310,25 +309,3 @@ class TestAClusterThatServes:
         assert cluster.shown(cluster.first, 8008) is None
         cluster.whole()
         cluster.wait_for_write(sslmode="disable")
-
-
-def install(folder, build):
-    for name in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
-        (folder / name).unlink()
-        shutil.copy(build / name, folder)
-
-
-@pytest.mark.long
-def test_a_cluster_of_0_3_0_gets_tls_when_all_its_nodes_are_upgraded():
-    [release] = [release for release in RELEASES if release.revision.startswith("fcc3b0b5")]
-    with empty_machines(NAMES) as machines:
-        install(machines["n1"].programs, release.programs())
-        cluster = Cluster(machines)
-        install(cluster.first.programs, BUILD)
-        for node in cluster.nodes:
-            status, said = cluster.first.run(*ENABLE.split())
-            assert status == 1 and "is older than 0.4.0" in said
-            succeed(node, "systemctl stop pgbaton")
-            succeed(node, "systemctl enable --now pgbaton")
-            cluster.whole()
-        enable_everywhere(cluster, cluster.first.popen(*ENABLE.split()))

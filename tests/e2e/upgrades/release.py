@@ -1,7 +1,6 @@
 """The releases, what was recorded of them, and the steps of an upgrade."""
 
 import dataclasses
-import itertools
 import json
 import pathlib
 import subprocess
@@ -38,8 +37,7 @@ class Release:
         return json.loads((self.folder / f"{name}.json").read_text())
 
     def is_since(self, revision: str) -> bool:
-        """A release that list.txt does not have yet is the newest."""
-        return self not in itertools.takewhile(lambda other: other.revision != revision, RELEASES)
+        return RELEASES.index(self) >= RELEASES.index(Release(revision))
 
     def programs(self) -> pathlib.Path:
         """Their folder. The first call builds them."""
@@ -68,21 +66,14 @@ class Release:
 
 RELEASES = [Release(revision) for revision in (FOLDER / "list.txt").read_text().split()]
 NEWEST = RELEASES[-1]
-# The last one without suspensions, events, large configurations, and votes that are taken.
-LEVEL_5 = Release("be2ee98")
-# The last one without sites, and without copies of slots that have `failover`.
-LEVEL_6 = Release("8b6b8be8")
-# The first one with TLS, backups, restores, tuning, findings and on_event.
-FIRST_WITH_BACKUPS = "dccefd6d"
-WITH_BACKUPS = [release for release in RELEASES if release.is_since(FIRST_WITH_BACKUPS)]
+# These have TLS, backups, restores, tuning, findings and on_event.
+WITH_BACKUPS = [release for release in RELEASES if release.is_since("dccefd6d")]
 # The first one with `setup --from-server`, notes in its backups, and journals that name their step.
 FIRST_WITH_SOURCES = "63fb905d"
 WITH_SOURCES = [release for release in RELEASES if release.is_since(FIRST_WITH_SOURCES)]
 # The first one with `pgbouncer enable`, `secrets rotate`, `settings set` and `backup test`.
 FIRST_WITH_CHORES = "3e6ab38b"
 WITH_CHORES = [release for release in RELEASES if release.is_since(FIRST_WITH_CHORES)]
-# The first one that leaves WAL for its next start to archive, in `unarchived-command`.
-FIRST_WITH_OWED_WAL = "646dc439"
 
 
 def long_unless_newest(releases: list[Release]) -> list[Any]:
@@ -135,6 +126,16 @@ def upgrade(lab: Lab, name: str) -> None:
 def primary_last(lab: Lab) -> list[str]:
     primary = lab.wait_for_primary()
     return sorted(lab.nodes, key=lambda name: name == primary)
+
+
+def upgrade_stopped(lab: Lab) -> None:
+    """All nodes stop, and start with this build. A release before the last one has no other way."""
+    for name in primary_last(lab):
+        lab.stop_daemon(name)
+        install(lab, name)
+    lab.start()
+    lab.wait_until_healthy()
+    lab.wait_for(lambda: lab.voters() == set(lab.nodes), "a vote for every node")
 
 
 def switch(lab: Lab, candidate: str) -> None:

@@ -15,7 +15,8 @@ import pytest
 
 from lab import PATIENCE, POSTGRES_PROGRAMS, REST_PORT, clean_environment, dsn
 from release import (
-    WITH_BACKUPS, WITH_CHORES, install, long_unless_newest, primary_last, run, switch, upgrade)
+    NEWEST, WITH_BACKUPS, WITH_CHORES, install, long_unless_newest, primary_last, run, switch,
+    upgrade, upgrade_stopped)
 from release_production import production_lab
 from release_usage import wait_for_a_backup
 from restore_helpers import await_archive, await_story, codes, kept, restore, write
@@ -53,6 +54,7 @@ class Cluster:
 
     def __init__(self, release, lab, repository):
         self.lab, self.repository = lab, repository
+        self.is_rolling = release == NEWEST
         self.old_ctl = release.programs() / "pgbatonctl"
         self.wrap_programs()
         lab.start()
@@ -115,15 +117,28 @@ class Cluster:
         assert json.loads((node.raft / "restore.json").read_text())["step"] == str(step)
         no_clone.unlink()
 
+    def upgrade(self, after_each=lambda: None):
+        """Only the last release runs beside this build."""
+        if self.is_rolling:
+            for name in primary_last(self.lab):
+                upgrade(self.lab, name)
+                after_each()
+        else:
+            upgrade_stopped(self.lab)
+            after_each()
+
     def replace_daemons(self, end="kill_daemon"):
         """All nodes get this build, which finds that a restore has not ended."""
         lab = self.lab
-        for name in sorted(lab.nodes, key=lambda name: name == self.node.name):
-            install(lab, name)
-            getattr(lab, end)(name)
-            lab.start(name)
-            lab.wait_for(lambda at=name: len(lab.members_seen_by(at) or ()) == len(lab.nodes),
-                         f"the new daemon of {name}")
+        names = sorted(lab.nodes, key=lambda name: name == self.node.name)
+        for group in [[name] for name in names] if self.is_rolling else [names]:
+            for name in group:
+                install(lab, name)
+                getattr(lab, end)(name)
+            lab.start(*group)
+            for name in group:
+                lab.wait_for(lambda at=name: len(lab.members_seen_by(at) or ()) == len(lab.nodes),
+                             f"the new daemon of {name}")
         lab.wait_for(lambda: "restore_unfinished" in codes(lab, self.node.name), "the finding")
 
     def assert_whole(self, rows):
@@ -169,9 +184,7 @@ def test_the_certificates_stay_and_the_repository_is_listed_extended_and_restore
     await_archive(lab)
     issued, since = certificates(lab), wait_for_a_backup(lab)["restorable_since"]
     [full] = cluster.repository.labels()
-    for name in primary_last(lab):
-        upgrade(lab, name)
-        assert_all_verify(lab, ca_file)
+    cluster.upgrade(lambda: assert_all_verify(lab, ca_file))
     assert lab.ctl("tls", "authority").stdout == ca_file.read_text()
 
     # This node has made no backup, so all that it knows of them comes from the repository.
@@ -214,8 +227,7 @@ def test_the_results_of_the_restore_tests_of_the_release_stay(cluster):
         return is_failed and lab.rest(node.name, "/cluster")[1].get("backup", {}).get("tested")
 
     before = lab.wait_for(told, "both results")
-    for name in primary_last(lab):
-        upgrade(lab, name)
+    cluster.upgrade()
     assert before.items() <= lab.wait_for(told, "both results from this build").items()
     lab.ctl(*map(str, test), on=node.name)
     lab.wait_for(lambda: "backup_test_failed" not in codes(lab, node.name), "no finding")
@@ -272,8 +284,7 @@ def test_an_undo_that_the_release_left_unfinished_is_finished(cluster, place):
 def test_the_rows_that_a_finished_restore_of_the_release_gave_up_come_back(cluster, way):
     cluster.old("restore", *cluster.to_row_2)
     write(cluster.lab, 4)
-    for name in primary_last(cluster.lab):
-        upgrade(cluster.lab, name)
+    cluster.upgrade()
     cluster.restore(*(("--undo", "--force") if way == "the kept data" else cluster.to_row_3))
     cluster.restore("--done", "--force")
     cluster.assert_whole([1, 2, 3])

@@ -1,7 +1,6 @@
 # The machine tells what it needs, and not its package manager. So a second run finishes what the first one has left.
 - name: Update this node
   vars:
-    # pgbaton 0.6.0 does not know this option.
     pgbaton_defer: "{{ '--defer %d' % (pgbaton_defer_seconds | int) if pgbaton_defer_seconds | int > 0 and not ansible_check_mode else '' }}"
     pgbaton_ask: pgbatonctl ok-to-stop --wait --timeout {{ pgbaton_wait_seconds | int }} {{ pgbaton_defer }}
     pgbaton_needs: >-
