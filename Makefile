@@ -1,4 +1,4 @@
-# pgbaton - the only build file. `make help` lists the targets.
+# Builds and tests pgbaton. `make help` lists the targets. Those that run pytest are in tests/scenarios.mk.
 #
 # MODE is debug (default), release, asan, tsan, cov or fuzz; each has its folder under build/.
 # CC=clang OUT=build/clang builds with another compiler beside it. FOLDERS="base conf" builds
@@ -12,12 +12,6 @@ PYTHON  ?= /usr/bin/python3
 SEED    ?= 1
 SEEDS   ?= 200
 YEARS   ?= 10
-HOURS   ?= 0.1
-NODES   ?= 3
-ORIGIN  ?= quickstart
-MINUTES ?= 30
-ROUNDS  ?= 20
-LAPS    ?= 3
 SECONDS ?= 60
 CORES   := $(shell nproc)
 
@@ -85,10 +79,11 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 # --- Flags. The compiler and pkg-config are asked only when something is to be compiled, so ---
 # --- that `make deps` works on a machine that has neither. ---
 
-NO_BUILD := bench campaign check clean deb demo demo-stop deps deps-server drill e2e e2e-backup e2e-fresh \
-	e2e-install e2e-patroni e2e-pooling e2e-releases failovers fmt fmt-check fuzz help includes install machines model \
-	mutants picture portable quick rpm soak switchovers vm e2e-containers check-all check-rest deps-check life site \
-	e2e-pgbackrest e2e-next-debian life-debian logins e2e-apps smoke e2e-systems
+# The container image is built without this file.
+include $(wildcard tests/scenarios.mk)
+
+NO_BUILD := bench campaign check check-all check-rest clean deb demo demo-stop deps deps-check deps-server fmt \
+	fmt-check fuzz help includes install model mutants portable quick rpm site smoke $(SCENARIOS)
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -250,148 +245,10 @@ model: MODEL_RUNS := $(if $(BACK),$(if $(BROKEN),stuck,back),$(if $(BROKEN),brok
 model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 	@tests/model/run.sh $< $(MODEL_RUNS) $(MODEL_STATES)
 
-# Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
-e2e:
-	@$(call install_packages,backup jdbc site deb releases)
-	@$(MAKE) --no-print-directory all $(YEARS_SIM) $(DRILL)
-	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
-		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
-
-# A running cluster moves from Debian's Patroni and etcd to pgbaton.
-e2e-patroni: deps
-	@$(call install_packages,patroni)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/setup/from_patroni.py
-
-# Graphite, Kea, Minion and Redmine meet each planned change and each fault.
-e2e-apps:
-	@$(call install_packages,build server check apps)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) tests/as-root.sh $(PYTHON) -m pytest -q -s --tb=short tests/e2e/apps/apps.py
-
-# Clusters of every release are upgraded, and what their users wrote is replayed against this build.
-e2e-releases: deps
-	@$(call install_packages,releases)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra tests/e2e/upgrades/releases.py
-
-# The recipes of docs/backup.md with Debian's pgBackRest, and all recipes of the manual on one cluster.
-e2e-backup: deps
-	@$(call install_packages,backup)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 1200 $(PYTHON) -m pytest -q tests/e2e/backup/pgbackrest.py tests/e2e/backup/recipes.py
-
-# Backups, restores and S3 with the newest pgBackRest that Debian has.
-e2e-pgbackrest: deps
-	@$(MAKE) --no-print-directory all $(YEARS_SIM)
-	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" PGBATON_BUILD=$(abspath $(OUT)) \
-		$(PYTHON) -m pytest -q -ra -n $(CORES) --dist loadfile tests/e2e/backup
-
-# `pgbouncer enable` on three machines with Debian 13 and systemd. PACKAGE=file.deb saves the build there.
-# PGBOUNCER=newest takes the PgBouncer of Debian's unstable suite.
-e2e-pooling: deps
-	@$(call install_packages,machines)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) PACKAGE=$(PACKAGE) PGBOUNCER=$(PGBOUNCER) \
-		$(PYTHON) -m pytest -q tests/e2e/packages/pooling.py
-
-# The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
-e2e-install: deps deb rpm
-	@$(call install_packages,machines)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q \
-		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py role_chores.py \
-			sources.py weekly.py last_wal.py)
-
-# Three machines go from Debian 12 to 13, and on to PostgreSQL 17. PACKAGE and NEXT_PACKAGE save the builds.
-e2e-next-debian:
-	@$(call install_packages,server check machines)
-	@PACKAGE="$(PACKAGE)" NEXT_PACKAGE="$(NEXT_PACKAGE)" tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/next_debian.py
-
-# The commands of the README, each in an empty Debian 12 and 13; fewer: make e2e-fresh DEBIAN=13 ONLY=demo
-e2e-fresh:
-	@$(call install_packages,machines)
-	@DEBIAN="$(DEBIAN)" $(PYTHON) -m pytest -q -ra --durations=0 -k "$(ONLY)" tests/e2e/packages/fresh.py
-
-# The image and compose.yaml, with Debian's Podman.
-e2e-containers:
-	@$(call install_packages,containers)
-	@$(PYTHON) -m pytest -q tests/e2e/packages/containers.py
-
 # arm64, old libraries, Debian 13, and PostgreSQL 13 to 19; or some of it: make portable PARTS="rhel9 pg19"
 portable: deps
 	@$(call install_packages,arm64 machines portable)
 	@tests/portable/run.sh $(PARTS)
-
-# The guard with a watchdog, and the queue in which logins wait, in a virtual machine with Debian's kernel.
-vm:
-	@$(call install_packages,vm)
-	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon $(OUT)/tests/vm/syn_queue
-	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
-
-# The quick start on three virtual machines, and the faults of whole machines; one: make machines ONLY=snapshot
-machines: deps deb
-	@$(call install_packages,vm virtual)
-	@$(PYTHON) -m pytest -v -s -k "$(ONLY)" tests/vm/hardware_faults.py
-
-# Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5 ORIGIN=minimal|setup|grown
-drill:
-	@$(call install_packages,backup)
-	@$(MAKE) --no-print-directory MODE=debug all $(DRILL)
-	@old=$$(tests/build-old.sh $(UPGRADE_FROM)) && \
-	PGBATON_BUILD=$(abspath $(OUT)) OTHER_BUILD=$${old%/*} HOURS=$(HOURS) SEED=$(SEED) MODE=$(REPLICATION) \
-		NODES=$(NODES) ORIGIN=$(ORIGIN) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q \
-		-p no:cacheprovider tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
-
-# The life of the shipped cluster, with a restore after each step: make life SEED=1 LAPS=3
-life:
-	@$(call install_packages,build server check)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) SEED=$(SEED) LAPS=$(LAPS) tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s tests/e2e/soak/test_life.py
-
-# The package under systemd, with people's habits and chores: make life-debian DEBIAN=13 MINUTES=60 SEED=1
-life-debian:
-	@$(call install_packages,server check machines)
-	@DEBIAN=$(DEBIAN) MINUTES=$(MINUTES) SEED=$(SEED) PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/life_debian.py
-
-# That life in imitations of other systems: make e2e-systems SYSTEM=pgdg|redhat|ubuntu22 PACKAGE=file
-e2e-systems:
-	@$(call install_packages,server check machines systems)
-	@SYSTEM="$(SYSTEM)" PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s --tb=short $(addprefix tests/e2e/systems/,life_systems.py role.py) \
-		$(if $(PACKAGE)$(STEPS),,tests/e2e/systems/smoke_systems.py)
-
-# Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 MODE=async SOAK=load|chores|healthy|life
-soak: SOAK_load := tests/e2e/soak/soak.py
-soak: SOAK_healthy := tests/e2e/soak/soak_healthy.py
-soak: SOAK_life := tests/e2e/soak/soak_life.py
-soak: SOAK_chores := tests/e2e/soak/soak_chores.py
-soak:
-	@$(call install_packages,backup)
-	@$(MAKE) --no-print-directory MODE=debug all
-	@PGBATON_BUILD=$(abspath $(OUT)) MINUTES=$(MINUTES) MODE=$(REPLICATION) SEED=$(SEED) $(PYTHON) -m pytest -q -s \
-		$(foreach name,$(or $(SOAK),load chores),$(or $(SOAK_$(name)),$(error SOAK is load, chores, healthy or life, not "$(name)")))
-
-# A logical subscriber over many changes of the primary: make failovers ROUNDS=20
-failovers:
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/soak/failovers.py
-
-# Planned changes of the primary that no client of PgBouncer notices: make switchovers ROUNDS=100
-switchovers: ROUNDS := 100
-switchovers:
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/soak/switchovers.py
-
-# Planned changes of the primary in which no login fails: make logins ROUNDS=100
-logins: ROUNDS := 100
-logins:
-	@$(call install_packages,build server check)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) tests/as-root.sh $(PYTHON) -m pytest -q -s tests/e2e/soak/logins.py
 
 # The most telling tests, within ten minutes; ends in "N passed, N failed, N skipped".
 check: deps-check
@@ -443,11 +300,6 @@ docs: $(OUT)/tests/io/test_conf_load_sys $(OUT)/tests/io/test_conf_limits $(OUT)
 site:
 	@$(call install_packages,site)
 	@docs/site/build.sh build/site
-
-# Take docs/status-page.png anew, from a real cluster.
-picture:
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/e2e/monitoring/picture.py
 
 # Format all C files in place. It refuses a clang-format that would format them differently.
 fmt:
@@ -538,7 +390,7 @@ rpm:
 help:
 	@awk '/^# / { text = substr($$0, 3); next } \
 		/^[a-z][a-z0-9-]*:/ && text { sub(/:.*/, "", $$1); printf "  %-11s %s\n", $$1, text } \
-		{ text = "" }' Makefile
+		{ text = "" }' Makefile $(wildcard tests/scenarios.mk)
 
 # --- Rules. V=1 shows the whole commands. ---
 
