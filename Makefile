@@ -145,7 +145,7 @@ SCRATCH :=
 # Installs what this machine lacks of the lists in packages/ that have these names.
 install_packages = $(if $(filter skip,$(DEPS)),:,tests/install-packages.sh $(2) $(1:%=packages/%.txt))
 
-# --- Targets for people. ---
+# --- Targets for people. `make help` shows each `##` heading, and the comment line above each target. ---
 
 .DEFAULT_GOAL := all
 .SECONDARY:
@@ -153,197 +153,45 @@ install_packages = $(if $(filter skip,$(DEPS)),:,tests/install-packages.sh $(2) 
 .PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-io build-tests \
 	compile-tests docs io keys layers lint one purity readers sim tidy unit years
 
-# The programs: pgbaton, pgbaton-guard, pgbatonctl.
-all: $(LIBS) $(PROGRAMS)
+## Start here
 
-# The programs and every test program, without running any.
-build-all: build-tests build-clusters
-
-# What the simulator, the end-to-end tests and the drills run.
-build-clusters: all $(SIM) $(YEARS_SIM) $(DRILL)
-
-build-tests: build-io $(UNIT)
-
-build-io: all $(IO)
-
-# For the warnings of a compiler, nothing has to be linked.
-compile-tests: $(addsuffix .o,$(UNIT) $(IO))
-
-# Install the Debian packages that developers need and this machine lacks.
-deps:
-	@$(call install_packages,build server demo check lint site deb dev)
-	@list=$$(mktemp) && trap 'rm -f "$$list"' EXIT && postgres=$$(tests/find-postgres.sh) && \
-		sed "s/MAJOR/$${postgres##*/}/" packages/extensions.txt >"$$list" && tests/install-packages.sh "$$list"
-
-# Install only those that `make check` and `make quick` need.
-deps-check:
-	@$(call install_packages,build server check $(if $(wildcard .git),lint))
-
-# Install only those that a server needs.
-deps-server:
-	@$(call install_packages,build server)
-
-# The limits of unit and io, and those in tests/run-check.sh, are seconds without progress: see
-# tests/limit.py. A busy machine must not fail a test.
-
-# Tests of single files, without I/O.
-unit: $(UNIT)
-	@JOBS=$(CORES) tests/run-tests.sh 900 $(UNIT)
-
-# These stories take longest, so they begin first.
-LONGEST_IO := $(OUT)/tests/io/test_pgctl_local_%
-
-# Tests of the adapters, each against the real library. Mostly they wait.
-io: $(IO) $(PROGRAMS)
-	@PGBATON_BUILD=$(abspath $(OUT)) JOBS=$(CORES) tests/run-tests.sh 1200 \
-		$(filter $(LONGEST_IO),$(IO)) $(filter-out $(LONGEST_IO),$(IO))
-
-# PostgreSQL judges the readers of its files: make readers PG=/usr/lib/postgresql/17 PGFILES_COUNT=5000
-readers: $(patsubst tests/io/%.c,$(OUT)/readers/%,$(wildcard tests/io/test_pgfiles_*.c))
-	@JOBS=$(CORES) tests/run-tests.sh 1200 $^
-
-# One unit or io test, or one case of it: make one TEST=test_base_text CASE='test_builder_*'
-one: $(filter %/$(TEST),$(UNIT) $(IO)) $(if $(filter %/$(TEST),$(IO)),$(PROGRAMS))
-	@[ -n "$<" ] || { echo 'TEST names a file of tests/unit or tests/io, without .c' >&2; exit 2; }
-	@PGBATON_BUILD=$(abspath $(OUT)) tests/run-one.sh $< '$(CASE)'
-
-# The simulator: make sim SEED=1 SEEDS=200, and what it never came to; SEEDS=1 replays one seed.
-sim: $(SIM)
-	@$(SIM) --seed=$(SEED) --seeds=$(SEEDS) $(if $(filter-out 1,$(SEEDS)),--coverage)
-
-# Simulated years of backups, one for each seed: make years SEED=1 YEARS=100
-years: $(YEARS_SIM)
-	@$(YEARS_SIM) --seed=$(SEED) --years=$(YEARS)
-
-# The process of a seed ends with _exit(), which would write no profile. Other builds show the warnings.
-CAMPAIGN       := build/campaign/pgbaton-sim
-CAMPAIGN_FLAGS := -O3 -march=native -flto=auto -fno-stack-protector -fomit-frame-pointer -g0 -w -D_exit=exit
-
-# Many seeds, with a simulator that gcc optimizes by a profile: make campaign SEED=1 SEEDS=200000
-campaign:
-	@rm -rf build/campaign
-	@$(MAKE) --no-print-directory OUT=build/campaign CFLAGS="$(CAMPAIGN_FLAGS) -fprofile-generate \
-		-fprofile-update=single" $(CAMPAIGN)
-	@$(CAMPAIGN) --seed=1 --seeds=100
-	@find build/campaign -type f ! -name '*.gcda' -delete
-	@$(MAKE) --no-print-directory OUT=build/campaign CFLAGS="$(CAMPAIGN_FLAGS) -fprofile-use" sim
-
-# Change inputs of the parsers at random, SECONDS for each: make fuzz SECONDS=3600 TARGETS="http wire"
-fuzz:
-	@$(MAKE) --no-print-directory CC=clang MODE=fuzz OUT=build/fuzz build-fuzz
-	@tests/fuzz/run.sh $(SECONDS) build/fuzz $(TARGETS)
-
-build-fuzz: $(FUZZ_SRC:%.c=$(OUT)/%)
-
-# Planted bugs, each of which the simulator or a unit test must notice; takes long.
-mutants: SEEDS := 400
-mutants:
-	@$(PYTHON) tests/mutants.py --seeds=$(SEEDS)
-
-# The rules of the protocol as a model. BROKEN=1: without each rule, V=1: how it shows; BACK=1: after faults.
-model: MODEL_RUNS := $(if $(BACK),$(if $(BROKEN),stuck,back),$(if $(BROKEN),broken,holds))
-model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
-	@tests/model/run.sh $< $(MODEL_RUNS) $(MODEL_STATES)
-
-# arm64, old libraries, Debian 13, and PostgreSQL 13 to 19; or some of it: make portable PARTS="rhel9 pg19"
-portable: deps
-	@$(call install_packages,arm64 machines portable)
-	@tests/portable/run.sh $(PARTS)
-
-# The most telling tests, within ten minutes; ends in "N passed, N failed, N skipped".
-check: deps-check
-	@tests/as-root.sh tests/run-check.sh check
-
-# What check leaves out.
-check-rest: deps
-	@tests/as-root.sh tests/run-check.sh check-rest
-
-# Everything a change must pass: check, and then check-rest.
-check-all:
-	@.ci/run
-
-# What needs no servers: lint, unit tests and 200 seeds. It ends like check.
-quick: deps-check
-	@tests/run-check.sh quick
-
-# A cluster of three nodes on this machine, to try things out.
+# Start a cluster of three nodes on this machine.
 demo:
 	@$(call install_packages,build $(if $(BIN_DIR),,server) demo)
 	@$(MAKE) --no-print-directory -j$(CORES) MODE=release OUT=build/release all
 	@PGBATON_BUILD=$(abspath build/release) tests/demo.sh start $(if $(BIN_DIR),--bin-dir "$(BIN_DIR)")
 
-# End what `make demo` began.
+# Stop that cluster.
 demo-stop:
 	@tests/demo.sh stop
 
-# Build this system's package, and try it beside whatever runs here; one that you have: make smoke PACKAGE=FILE
-smoke: FORMAT = $(if $(filter dnf,$(shell packages/layout.sh installer 2>/dev/null)),rpm,deb)
-smoke: LISTS = $(if $(PACKAGE),,build $(FORMAT) site) $(if $(BIN_DIR),,server) demo smoke
-smoke:
-	@$(call install_packages,$(LISTS),$(if $(BIN_DIR),--only-print,--spare-postgresql))
-	@exec $(PYTHON) -B -E tests/smoke/smoke.py $(if $(PACKAGE),--package "$(PACKAGE)") \
-		$(if $(BIN_DIR),--bin-dir "$(BIN_DIR)") $(if $(SCRATCH),--scratch "$(SCRATCH)")
+# Build pgbaton, pgbaton-guard and pgbatonctl (the default).
+all: $(LIBS) $(PROGRAMS)
 
-# Write gaps and costs, into docs/dev/measurements.md: make bench BENCH="--runs 3 --with-patroni".
-bench:
-	@$(MAKE) --no-print-directory deps
-	@$(call install_packages,bench)
-	@$(MAKE) --no-print-directory MODE=release OUT=build/release all
-	@PGBATON_BUILD=$(abspath build/release) timeout -k 60 14400 $(PYTHON) -B tests/bench/bench.py $(BENCH)
+# Run the most important tests, within ten minutes.
+check: deps-check
+	@tests/as-root.sh tests/run-check.sh check
 
-# Write conf/pgbaton.yaml and the pages of docs/reference anew, from the keys and the programs.
-docs: $(OUT)/tests/io/test_conf_load_sys $(OUT)/tests/io/test_conf_limits $(OUT)/tests/io/test_base_layout all
-	@REWRITE=1 tests/run-tests.sh 300 $(filter $(OUT)/tests/%,$^)
-	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -B docs/reference/generate.py
+# Run the linters, the unit tests and 200 simulated clusters.
+quick: deps-check
+	@tests/run-check.sh quick
 
-# The manual as a web site, in build/site.
-site:
-	@$(call install_packages,site)
-	@docs/site/build.sh build/site
+# Run everything that a change must pass: check and check-rest.
+check-all:
+	@.ci/run
 
-# Format all C files in place. It refuses a clang-format that would format them differently.
-fmt:
-	@$(PYTHON) -B tests/lint/tool_versions.py \
-		--require='No file was changed. Name that version with CLANG_FORMAT=PROGRAM.' clang-format $(CLANG_FORMAT)
-	$(CLANG_FORMAT) -i $(FORMATTED)
+# Build a Debian package in build/deb. For arm64: DEB_ARCH=arm64
+deb:
+	@$(call install_packages,build deb site)
+	@debian/build.sh
 
-# Fail if a C file is not formatted.
-fmt-check:
-	@why=$$($(PYTHON) -B tests/lint/tool_versions.py clang-format $(CLANG_FORMAT)) && \
-	if [ -n "$$why" ]; then echo "skipped: $$why"; else $(CLANG_FORMAT) --dry-run -Werror $(FORMATTED); fi
+# On a system of an unknown family, the build dependencies must be installed already.
+# Build an rpm package in build/rpm.
+rpm:
+	@$(if $(shell packages/layout.sh installer 2>/dev/null),$(call install_packages,build rpm site))
+	@rpm/build.sh
 
-# Fail if a file includes what its folder or its suffix does not allow.
-includes:
-	@tests/lint/includes.sh
-
-# Fail if an object of a pure file calls out of the pure files.
-purity: $(PURE:%.c=$(OUT)/%.o)
-	@tests/lint/purity.sh $^
-
-# Fail for a circle of calls that crosses folders, and for a call that goes up in pgctl/local/.
-layers: $(SRC:%.c=$(OUT)/%.o)
-	@$(PYTHON) tests/lint/layers.py $(OUT) $(SRC)
-
-# Fail for a setting that should have an effect and that no code reads.
-keys: $(SRC:%.c=$(OUT)/%.o)
-	@$(PYTHON) tests/lint/keys.py $(OUT) $(SRC) -- $(CC) -std=$(C_STANDARD) -D_GNU_SOURCE $(PKG_CFLAGS)
-
-# clang-tidy over the sources, with .clang-tidy.
-tidy: $(FLAGS)
-	@command -v $(CLANG_TIDY) >/dev/null || { echo 'run "make deps"' >&2; exit 1; }
-	@printf '%s\n' $(SRC) | xargs -P $(CORES) -n 4 sh -c '$(CLANG_TIDY) --quiet "$$@" -- \
-		-std=$(C_STANDARD) -D_GNU_SOURCE -I. $(PKG_CFLAGS) 2>/dev/null' tidy
-
-# The linters, on the files that the revision be2ee98 does not have; fewer: make lint CHANGED=20, or FILES="a.c b.py"
-lint: $(FLAGS)
-	@$(PYTHON) -B tests/lint/linters.py --since=be2ee98 --clang-tidy=$(CLANG_TIDY) \
-		--cflags='-D_GNU_SOURCE $(PKG_CFLAGS)' --jobs=$(CORES) $(CHANGED:%=--changed=%) $(FILES)
-
-# Remove what was built.
-clean:
-	rm -rf build
-
-# Install a release build below $(DESTDIR)$(PREFIX).
+# Install a release build below DESTDIR and PREFIX.
 install: TO = $(DESTDIR)$(PREFIX)
 install: DOC = $(TO)/share/doc/pgbaton
 install: MAN = $(TO)/share/man
@@ -376,21 +224,187 @@ else ifeq ($(PREFIX),/usr/local)
 	[ ! -w $(DESTDIR)/etc/ufw/applications.d ] || install -m 644 conf/ufw.ini $(DESTDIR)/etc/ufw/applications.d/pgbaton
 endif
 
-# Make a Debian package, build/deb/pgbaton_VERSION_ARCH.deb; for arm64: make deb DEB_ARCH=arm64
-deb:
-	@$(call install_packages,build deb site)
-	@debian/build.sh
+# Install the Debian packages that developers need.
+deps:
+	@$(call install_packages,build server demo check lint site deb dev)
+	@list=$$(mktemp) && trap 'rm -f "$$list"' EXIT && postgres=$$(tests/find-postgres.sh) && \
+		sed "s/MAJOR/$${postgres##*/}/" packages/extensions.txt >"$$list" && tests/install-packages.sh "$$list"
 
-# Make an rpm package, build/rpm/pgbaton-VERSION.ARCH.rpm. A system of an unknown family must bring the packages.
-rpm:
-	@$(if $(shell packages/layout.sh installer 2>/dev/null),$(call install_packages,build rpm site))
-	@rpm/build.sh
+# Remove everything that was built.
+clean:
+	rm -rf build
 
-# This list.
+# Show this list.
 help:
-	@awk '/^# / { text = substr($$0, 3); next } \
-		/^[a-z][a-z0-9-]*:/ && text { sub(/:.*/, "", $$1); printf "  %-11s %s\n", $$1, text } \
+	@awk '/^## / { printf "%s%s:\n", groups++ ? "\n" : "", substr($$0, 4) } \
+		/^# / { text = substr($$0, 3); next } \
+		/^[a-z][a-z0-9-]*:/ && text { sub(/:.*/, "", $$1); printf "  %-15s %s\n", $$1, text } \
 		{ text = "" }' Makefile $(wildcard tests/scenarios.mk)
+
+## Tests of parts
+
+# The limits of unit and io, and those in tests/run-check.sh, are seconds without progress: see
+# tests/limit.py. A busy machine must not fail a test.
+
+# Tests of single files, without I/O.
+unit: $(UNIT)
+	@JOBS=$(CORES) tests/run-tests.sh 900 $(UNIT)
+
+# These stories take longest, so they begin first.
+LONGEST_IO := $(OUT)/tests/io/test_pgctl_local_%
+
+# Tests of the adapters, each against the real library. Mostly they wait.
+io: $(IO) $(PROGRAMS)
+	@PGBATON_BUILD=$(abspath $(OUT)) JOBS=$(CORES) tests/run-tests.sh 1200 \
+		$(filter $(LONGEST_IO),$(IO)) $(filter-out $(LONGEST_IO),$(IO))
+
+# One unit or io test, or one case of it: make one TEST=test_base_text CASE='test_builder_*'
+one: $(filter %/$(TEST),$(UNIT) $(IO)) $(if $(filter %/$(TEST),$(IO)),$(PROGRAMS))
+	@[ -n "$<" ] || { echo 'TEST names a file of tests/unit or tests/io, without .c' >&2; exit 2; }
+	@PGBATON_BUILD=$(abspath $(OUT)) tests/run-one.sh $< '$(CASE)'
+
+# PostgreSQL judges the readers of its files: make readers PG=/usr/lib/postgresql/17 PGFILES_COUNT=5000
+readers: $(patsubst tests/io/%.c,$(OUT)/readers/%,$(wildcard tests/io/test_pgfiles_*.c))
+	@JOBS=$(CORES) tests/run-tests.sh 1200 $^
+
+# What check leaves out.
+check-rest: deps
+	@tests/as-root.sh tests/run-check.sh check-rest
+
+## Simulation, models and fuzzing
+
+# The simulator: make sim SEED=1 SEEDS=200, and what it never came to; SEEDS=1 replays one seed.
+sim: $(SIM)
+	@$(SIM) --seed=$(SEED) --seeds=$(SEEDS) $(if $(filter-out 1,$(SEEDS)),--coverage)
+
+# Simulated years of backups, one for each seed: make years SEED=1 YEARS=100
+years: $(YEARS_SIM)
+	@$(YEARS_SIM) --seed=$(SEED) --years=$(YEARS)
+
+# The process of a seed ends with _exit(), which would write no profile. Other builds show the warnings.
+CAMPAIGN       := build/campaign/pgbaton-sim
+CAMPAIGN_FLAGS := -O3 -march=native -flto=auto -fno-stack-protector -fomit-frame-pointer -g0 -w -D_exit=exit
+
+# Many seeds, with a simulator that gcc optimizes by a profile: make campaign SEED=1 SEEDS=200000
+campaign:
+	@rm -rf build/campaign
+	@$(MAKE) --no-print-directory OUT=build/campaign CFLAGS="$(CAMPAIGN_FLAGS) -fprofile-generate \
+		-fprofile-update=single" $(CAMPAIGN)
+	@$(CAMPAIGN) --seed=1 --seeds=100
+	@find build/campaign -type f ! -name '*.gcda' -delete
+	@$(MAKE) --no-print-directory OUT=build/campaign CFLAGS="$(CAMPAIGN_FLAGS) -fprofile-use" sim
+
+# The rules of the protocol as a model. BROKEN=1: without each rule, V=1: how it shows; BACK=1: after faults.
+model: MODEL_RUNS := $(if $(BACK),$(if $(BROKEN),stuck,back),$(if $(BROKEN),broken,holds))
+model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
+	@tests/model/run.sh $< $(MODEL_RUNS) $(MODEL_STATES)
+
+# Planted bugs, each of which the simulator or a unit test must notice; takes long.
+mutants: SEEDS := 400
+mutants:
+	@$(PYTHON) tests/mutants.py --seeds=$(SEEDS)
+
+# Change inputs of the parsers at random, SECONDS for each: make fuzz SECONDS=3600 TARGETS="http wire"
+fuzz:
+	@$(MAKE) --no-print-directory CC=clang MODE=fuzz OUT=build/fuzz build-fuzz
+	@tests/fuzz/run.sh $(SECONDS) build/fuzz $(TARGETS)
+
+build-fuzz: $(FUZZ_SRC:%.c=$(OUT)/%)
+
+## Formatting and linters
+
+# Format all C files in place. It refuses a clang-format that would format them differently.
+fmt:
+	@$(PYTHON) -B tests/lint/tool_versions.py \
+		--require='No file was changed. Name that version with CLANG_FORMAT=PROGRAM.' clang-format $(CLANG_FORMAT)
+	$(CLANG_FORMAT) -i $(FORMATTED)
+
+# Fail if a C file is not formatted.
+fmt-check:
+	@why=$$($(PYTHON) -B tests/lint/tool_versions.py clang-format $(CLANG_FORMAT)) && \
+	if [ -n "$$why" ]; then echo "skipped: $$why"; else $(CLANG_FORMAT) --dry-run -Werror $(FORMATTED); fi
+
+# The linters, on the files that the revision be2ee98 does not have; fewer: make lint CHANGED=20, or FILES="a.c b.py"
+lint: $(FLAGS)
+	@$(PYTHON) -B tests/lint/linters.py --since=be2ee98 --clang-tidy=$(CLANG_TIDY) \
+		--cflags='-D_GNU_SOURCE $(PKG_CFLAGS)' --jobs=$(CORES) $(CHANGED:%=--changed=%) $(FILES)
+
+# clang-tidy over the sources, with .clang-tidy.
+tidy: $(FLAGS)
+	@command -v $(CLANG_TIDY) >/dev/null || { echo 'run "make deps"' >&2; exit 1; }
+	@printf '%s\n' $(SRC) | xargs -P $(CORES) -n 4 sh -c '$(CLANG_TIDY) --quiet "$$@" -- \
+		-std=$(C_STANDARD) -D_GNU_SOURCE -I. $(PKG_CFLAGS) 2>/dev/null' tidy
+
+# Fail if a file includes what its folder or its suffix does not allow.
+includes:
+	@tests/lint/includes.sh
+
+# Fail if an object of a pure file calls out of the pure files.
+purity: $(PURE:%.c=$(OUT)/%.o)
+	@tests/lint/purity.sh $^
+
+# Fail for a circle of calls that crosses folders, and for a call that goes up in pgctl/local/.
+layers: $(SRC:%.c=$(OUT)/%.o)
+	@$(PYTHON) tests/lint/layers.py $(OUT) $(SRC)
+
+# Fail for a setting that should have an effect and that no code reads.
+keys: $(SRC:%.c=$(OUT)/%.o)
+	@$(PYTHON) tests/lint/keys.py $(OUT) $(SRC) -- $(CC) -std=$(C_STANDARD) -D_GNU_SOURCE $(PKG_CFLAGS)
+
+## Documentation and measurements
+
+# Write conf/pgbaton.yaml and the pages of docs/reference anew, from the keys and the programs.
+docs: $(OUT)/tests/io/test_conf_load_sys $(OUT)/tests/io/test_conf_limits $(OUT)/tests/io/test_base_layout all
+	@REWRITE=1 tests/run-tests.sh 300 $(filter $(OUT)/tests/%,$^)
+	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -B docs/reference/generate.py
+
+# The manual as a web site, in build/site.
+site:
+	@$(call install_packages,site)
+	@docs/site/build.sh build/site
+
+# Write gaps and costs, into docs/dev/measurements.md: make bench BENCH="--runs 3 --with-patroni".
+bench:
+	@$(MAKE) --no-print-directory deps
+	@$(call install_packages,bench)
+	@$(MAKE) --no-print-directory MODE=release OUT=build/release all
+	@PGBATON_BUILD=$(abspath build/release) timeout -k 60 14400 $(PYTHON) -B tests/bench/bench.py $(BENCH)
+
+## Other builds and systems
+
+# The programs and every test program, without running any.
+build-all: build-tests build-clusters
+
+# What the simulator, the end-to-end tests and the drills run.
+build-clusters: all $(SIM) $(YEARS_SIM) $(DRILL)
+
+build-tests: build-io $(UNIT)
+
+build-io: all $(IO)
+
+# For the warnings of a compiler, nothing has to be linked.
+compile-tests: $(addsuffix .o,$(UNIT) $(IO))
+
+# Install only those that `make check` and `make quick` need.
+deps-check:
+	@$(call install_packages,build server check $(if $(wildcard .git),lint))
+
+# Install only those that a server needs.
+deps-server:
+	@$(call install_packages,build server)
+
+# Build this system's package, and try it beside whatever runs here; one that you have: make smoke PACKAGE=FILE
+smoke: FORMAT = $(if $(filter dnf,$(shell packages/layout.sh installer 2>/dev/null)),rpm,deb)
+smoke: LISTS = $(if $(PACKAGE),,build $(FORMAT) site) $(if $(BIN_DIR),,server) demo smoke
+smoke:
+	@$(call install_packages,$(LISTS),$(if $(BIN_DIR),--only-print,--spare-postgresql))
+	@exec $(PYTHON) -B -E tests/smoke/smoke.py $(if $(PACKAGE),--package "$(PACKAGE)") \
+		$(if $(BIN_DIR),--bin-dir "$(BIN_DIR)") $(if $(SCRATCH),--scratch "$(SCRATCH)")
+
+# arm64, old libraries, Debian 13, and PostgreSQL 13 to 19; or some of it: make portable PARTS="rhel9 pg19"
+portable: deps
+	@$(call install_packages,arm64 machines portable)
+	@tests/portable/run.sh $(PARTS)
 
 # --- Rules. V=1 shows the whole commands. ---
 

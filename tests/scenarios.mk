@@ -11,12 +11,20 @@ SCENARIOS := drill e2e e2e-apps e2e-backup e2e-containers e2e-fresh e2e-install 
 	e2e-pgbackrest e2e-pooling e2e-releases e2e-systems failovers life life-debian logins machines picture soak \
 	switchovers vm
 
+## Real clusters
+
 # Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
 e2e:
 	@$(call install_packages,backup jdbc site deb releases)
 	@$(MAKE) --no-print-directory all $(YEARS_SIM) $(DRILL)
 	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
 		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
+
+# Clusters of every release are upgraded, and what their users wrote is replayed against this build.
+e2e-releases: deps
+	@$(call install_packages,releases)
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra tests/e2e/upgrades/releases.py
 
 # A running cluster moves from Debian's Patroni and etcd to pgbaton.
 e2e-patroni: deps
@@ -30,12 +38,6 @@ e2e-apps:
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) tests/as-root.sh $(PYTHON) -m pytest -q -s --tb=short tests/e2e/apps/apps.py
 
-# Clusters of every release are upgraded, and what their users wrote is replayed against this build.
-e2e-releases: deps
-	@$(call install_packages,releases)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra tests/e2e/upgrades/releases.py
-
 # The recipes of docs/backup.md with Debian's pgBackRest, and all recipes of the manual on one cluster.
 e2e-backup: deps
 	@$(call install_packages,backup)
@@ -48,48 +50,19 @@ e2e-pgbackrest: deps
 	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" PGBATON_BUILD=$(abspath $(OUT)) \
 		$(PYTHON) -m pytest -q -ra -n $(CORES) --dist loadfile tests/e2e/backup
 
-# `pgbouncer enable` on three machines with Debian 13 and systemd. PACKAGE=file.deb saves the build there.
-# PGBOUNCER=newest takes the PgBouncer of Debian's unstable suite.
-e2e-pooling: deps
-	@$(call install_packages,machines)
+# The life of the shipped cluster, with a restore after each step: make life SEED=1 LAPS=3
+life:
+	@$(call install_packages,build server check)
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) PACKAGE=$(PACKAGE) PGBOUNCER=$(PGBOUNCER) \
-		$(PYTHON) -m pytest -q tests/e2e/packages/pooling.py
+	@PGBATON_BUILD=$(abspath $(OUT)) SEED=$(SEED) LAPS=$(LAPS) tests/as-root.sh \
+		$(PYTHON) -m pytest -q -s tests/e2e/soak/test_life.py
 
-# The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
-e2e-install: deps deb rpm
-	@$(call install_packages,machines)
+# Take docs/status-page.png anew, from a real cluster.
+picture:
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q \
-		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py role_chores.py \
-			sources.py weekly.py last_wal.py)
+	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/e2e/monitoring/picture.py
 
-# Three machines go from Debian 12 to 13, and on to PostgreSQL 17. PACKAGE and NEXT_PACKAGE save the builds.
-e2e-next-debian:
-	@$(call install_packages,server check machines)
-	@PACKAGE="$(PACKAGE)" NEXT_PACKAGE="$(NEXT_PACKAGE)" tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/next_debian.py
-
-# The commands of the README, each in an empty Debian 12 and 13; fewer: make e2e-fresh DEBIAN=13 ONLY=demo
-e2e-fresh:
-	@$(call install_packages,machines)
-	@DEBIAN="$(DEBIAN)" $(PYTHON) -m pytest -q -ra --durations=0 -k "$(ONLY)" tests/e2e/packages/fresh.py
-
-# The image and compose.yaml, with Debian's Podman.
-e2e-containers:
-	@$(call install_packages,containers)
-	@$(PYTHON) -m pytest -q tests/e2e/packages/containers.py
-
-# The guard with a watchdog, and the queue in which logins wait, in a virtual machine with Debian's kernel.
-vm:
-	@$(call install_packages,vm)
-	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon $(OUT)/tests/vm/syn_queue
-	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
-
-# The quick start on three virtual machines, and the faults of whole machines; one: make machines ONLY=snapshot
-machines: deps deb
-	@$(call install_packages,vm virtual)
-	@$(PYTHON) -m pytest -v -s -k "$(ONLY)" tests/vm/hardware_faults.py
+## Long runs
 
 # Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5 ORIGIN=minimal|setup|grown
 drill:
@@ -99,26 +72,6 @@ drill:
 	PGBATON_BUILD=$(abspath $(OUT)) OTHER_BUILD=$${old%/*} HOURS=$(HOURS) SEED=$(SEED) MODE=$(REPLICATION) \
 		NODES=$(NODES) ORIGIN=$(ORIGIN) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q \
 		-p no:cacheprovider tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
-
-# The life of the shipped cluster, with a restore after each step: make life SEED=1 LAPS=3
-life:
-	@$(call install_packages,build server check)
-	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) SEED=$(SEED) LAPS=$(LAPS) tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s tests/e2e/soak/test_life.py
-
-# The package under systemd, with people's habits and chores: make life-debian DEBIAN=13 MINUTES=60 SEED=1
-life-debian:
-	@$(call install_packages,server check machines)
-	@DEBIAN=$(DEBIAN) MINUTES=$(MINUTES) SEED=$(SEED) PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/life_debian.py
-
-# That life in imitations of other systems: make e2e-systems SYSTEM=pgdg|redhat|ubuntu22 PACKAGE=file
-e2e-systems:
-	@$(call install_packages,server check machines systems)
-	@SYSTEM="$(SYSTEM)" PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s --tb=short $(addprefix tests/e2e/systems/,life_systems.py role.py) \
-		$(if $(PACKAGE)$(STEPS),,tests/e2e/systems/smoke_systems.py)
 
 # Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 MODE=async SOAK=load|chores|healthy|life
 soak: SOAK_load := tests/e2e/soak/soak.py
@@ -149,7 +102,60 @@ logins:
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) tests/as-root.sh $(PYTHON) -m pytest -q -s tests/e2e/soak/logins.py
 
-# Take docs/status-page.png anew, from a real cluster.
-picture:
+## Packages and whole machines
+
+# The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
+e2e-install: deps deb rpm
+	@$(call install_packages,machines)
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/e2e/monitoring/picture.py
+	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q \
+		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py role_chores.py \
+			sources.py weekly.py last_wal.py)
+
+# The commands of the README, each in an empty Debian 12 and 13; fewer: make e2e-fresh DEBIAN=13 ONLY=demo
+e2e-fresh:
+	@$(call install_packages,machines)
+	@DEBIAN="$(DEBIAN)" $(PYTHON) -m pytest -q -ra --durations=0 -k "$(ONLY)" tests/e2e/packages/fresh.py
+
+# The image and compose.yaml, with Debian's Podman.
+e2e-containers:
+	@$(call install_packages,containers)
+	@$(PYTHON) -m pytest -q tests/e2e/packages/containers.py
+
+# `pgbouncer enable` on three machines with Debian 13 and systemd. PACKAGE=file.deb saves the build there.
+# PGBOUNCER=newest takes the PgBouncer of Debian's unstable suite.
+e2e-pooling: deps
+	@$(call install_packages,machines)
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) PACKAGE=$(PACKAGE) PGBOUNCER=$(PGBOUNCER) \
+		$(PYTHON) -m pytest -q tests/e2e/packages/pooling.py
+
+# Three machines go from Debian 12 to 13, and on to PostgreSQL 17. PACKAGE and NEXT_PACKAGE save the builds.
+e2e-next-debian:
+	@$(call install_packages,server check machines)
+	@PACKAGE="$(PACKAGE)" NEXT_PACKAGE="$(NEXT_PACKAGE)" tests/as-root.sh \
+		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/next_debian.py
+
+# That life in imitations of other systems: make e2e-systems SYSTEM=pgdg|redhat|ubuntu22 PACKAGE=file
+e2e-systems:
+	@$(call install_packages,server check machines systems)
+	@SYSTEM="$(SYSTEM)" PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \
+		$(PYTHON) -m pytest -q -s --tb=short $(addprefix tests/e2e/systems/,life_systems.py role.py) \
+		$(if $(PACKAGE)$(STEPS),,tests/e2e/systems/smoke_systems.py)
+
+# The package under systemd, with people's habits and chores: make life-debian DEBIAN=13 MINUTES=60 SEED=1
+life-debian:
+	@$(call install_packages,server check machines)
+	@DEBIAN=$(DEBIAN) MINUTES=$(MINUTES) SEED=$(SEED) PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \
+		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/life_debian.py
+
+# The guard with a watchdog, and the queue in which logins wait, in a virtual machine with Debian's kernel.
+vm:
+	@$(call install_packages,vm)
+	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon $(OUT)/tests/vm/syn_queue
+	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
+
+# The quick start on three virtual machines, and the faults of whole machines; one: make machines ONLY=snapshot
+machines: deps deb
+	@$(call install_packages,vm virtual)
+	@$(PYTHON) -m pytest -v -s -k "$(ONLY)" tests/vm/hardware_faults.py
