@@ -15,12 +15,6 @@ YEARS   ?= 10
 SECONDS ?= 60
 CORES   := $(shell nproc)
 
-# For drills and soaks MODE is that of the replication.
-ifneq ($(filter drill soak,$(MAKECMDGOALS)),)
-REPLICATION := $(if $(filter command environment,$(firstword $(origin MODE))),$(MODE),quorum)
-override MODE := debug
-endif
-
 # C23, by the name that the compilers of the oldest supported systems know too. See CONTRIBUTING.md.
 C_STANDARD := c2x
 

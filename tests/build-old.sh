@@ -9,7 +9,7 @@
 # It fetches nothing. If the clone is too shallow, it prints no path and says so.
 set -eu
 cd "$(dirname "$0")/.."
-unset MAKEFLAGS MFLAGS MODE OUT # To `make drill`, MODE is that of the replication.
+unset MAKEFLAGS MFLAGS MODE OUT
 
 suffix=
 result=build/debug/pgbaton

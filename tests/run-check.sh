@@ -15,7 +15,7 @@ python=${PYTHON:-/usr/bin/python3}
 cores=$(nproc)
 logs=build/${1:?name quick, check or check-rest}
 # The steps have their own modes and folders, whatever make was called with.
-unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS FILES CHANGED CLUSTER ORIGIN TTL LAPS STEPS PGFILES_SEED PGFILES_COUNT
+unset MAKEFLAGS MFLAGS MODE OUT FOLDERS CC CFLAGS LDFLAGS FILES CHANGED CLUSTER ORIGIN REPLICATION TTL LAPS STEPS PGFILES_SEED PGFILES_COUNT
 export LC_ALL=C.UTF-8 PGBATON_BUILD="$PWD/build/check/gcc" MINUTES=1
 if [ -n "${CHECK_CACHE:-}" ] && [ -d /usr/lib/ccache ]; then
     export PATH="/usr/lib/ccache:$PATH" CCACHE_DIR="$CHECK_CACHE/ccache" CCACHE_MAXSIZE=2G \

@@ -7,6 +7,8 @@ MINUTES ?= 30
 ROUNDS  ?= 20
 LAPS    ?= 3
 
+REPLICATION ?= quorum
+
 SCENARIOS := drill e2e e2e-apps e2e-backup e2e-containers e2e-fresh e2e-install e2e-next-debian e2e-patroni \
 	e2e-pgbackrest e2e-pooling e2e-releases e2e-systems failovers life life-debian logins machines picture soak \
 	switchovers vm
@@ -20,7 +22,7 @@ e2e:
 	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
 		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
 
-# Clusters of every release are upgraded, and what their users wrote is replayed against this build.
+# Stopped clusters of every release start with this build, and the usage of the last release is replayed.
 e2e-releases: deps
 	@$(call install_packages,releases)
 	@$(MAKE) --no-print-directory all
@@ -64,24 +66,24 @@ picture:
 
 ## Long runs
 
-# Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 MODE=quorum|sync|async|control NODES=5 ORIGIN=minimal|setup|grown
+# Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 REPLICATION=quorum|sync|async|control NODES=5 ORIGIN=minimal|setup|grown
 drill:
 	@$(call install_packages,backup)
-	@$(MAKE) --no-print-directory MODE=debug all $(DRILL)
-	@old=$$(tests/build-old.sh $(UPGRADE_FROM)) && \
-	PGBATON_BUILD=$(abspath $(OUT)) OTHER_BUILD=$${old%/*} HOURS=$(HOURS) SEED=$(SEED) MODE=$(REPLICATION) \
-		NODES=$(NODES) ORIGIN=$(ORIGIN) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q \
+	@$(MAKE) --no-print-directory all $(DRILL)
+	@old=$$(tests/build-old.sh) && \
+	PGBATON_BUILD=$(abspath $(OUT)) OTHER_BUILD=$${old%/*} HOURS=$(HOURS) SEED=$(SEED) NODES=$(NODES) \
+		REPLICATION=$(REPLICATION) ORIGIN=$(ORIGIN) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q \
 		-p no:cacheprovider tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
 
-# Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 MODE=async SOAK=load|chores|healthy|life
+# Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 REPLICATION=async SOAK=load|chores|healthy|life
 soak: SOAK_load := tests/e2e/soak/soak.py
 soak: SOAK_healthy := tests/e2e/soak/soak_healthy.py
 soak: SOAK_life := tests/e2e/soak/soak_life.py
 soak: SOAK_chores := tests/e2e/soak/soak_chores.py
 soak:
 	@$(call install_packages,backup)
-	@$(MAKE) --no-print-directory MODE=debug all
-	@PGBATON_BUILD=$(abspath $(OUT)) MINUTES=$(MINUTES) MODE=$(REPLICATION) SEED=$(SEED) $(PYTHON) -m pytest -q -s \
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) MINUTES=$(MINUTES) REPLICATION=$(REPLICATION) SEED=$(SEED) $(PYTHON) -m pytest -q -s \
 		$(foreach name,$(or $(SOAK),load chores),$(or $(SOAK_$(name)),$(error SOAK is load, chores, healthy or life, not "$(name)")))
 
 # A logical subscriber over many changes of the primary: make failovers ROUNDS=20
@@ -122,8 +124,8 @@ e2e-containers:
 	@$(call install_packages,containers)
 	@$(PYTHON) -m pytest -q tests/e2e/packages/containers.py
 
-# `pgbouncer enable` on three machines with Debian 13 and systemd. PACKAGE=file.deb saves the build there.
-# PGBOUNCER=newest takes the PgBouncer of Debian's unstable suite.
+# PACKAGE=file.deb saves the build there. PGBOUNCER=newest takes the PgBouncer of Debian's unstable suite.
+# `pgbouncer enable` on three machines with Debian 13 and systemd.
 e2e-pooling: deps
 	@$(call install_packages,machines)
 	@$(MAKE) --no-print-directory all
@@ -136,7 +138,7 @@ e2e-next-debian:
 	@PACKAGE="$(PACKAGE)" NEXT_PACKAGE="$(NEXT_PACKAGE)" tests/as-root.sh \
 		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/next_debian.py
 
-# That life in imitations of other systems: make e2e-systems SYSTEM=pgdg|redhat|ubuntu22 PACKAGE=file
+# The lifecycle test on simulations of other systems: make e2e-systems SYSTEM=pgdg|redhat|ubuntu22 PACKAGE=file
 e2e-systems:
 	@$(call install_packages,server check machines systems)
 	@SYSTEM="$(SYSTEM)" PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \

@@ -1,4 +1,4 @@
-"""The clients and checkers of a drill on one plain PostgreSQL: `make drill MODE=control`.
+"""The clients and checkers of a drill on one plain PostgreSQL: `make drill REPLICATION=control`.
 
 There is no daemon, no standby and no fault. So an anomaly here comes from PostgreSQL or from the
 drill itself.

@@ -1,7 +1,7 @@
 """Faults at random while clients write, and then a verdict on what they saw; see `make drill`.
 
 SEED chooses the workloads, the faults, their victims and how long they last. HOURS says for how
-long, MODE is one of MODES, and NODES is their number, or "sites" (see sites.py). ORIGIN is
+long, REPLICATION is one of MODES, and NODES is their number, or "sites" (see sites.py). ORIGIN is
 "quickstart", or a cluster of origins.py. TTL replaces the cluster's own `ttl`. With FAULTS, names
 of faults, a run has just these, one after the other. What happens in between depends on the machine
 too, so that a seed does not repeat a run exactly.
@@ -44,14 +44,14 @@ from lab import PATIENCE, ROOT, TTL, WRITE_PORT, dsn  # noqa: E402
 
 HOURS = float(os.environ.get("HOURS", "0.1"))
 SEED = int(os.environ.get("SEED", "1"))
-MODE = os.environ.get("MODE", "quorum")
+MODE = os.environ.get("REPLICATION", "quorum")
 NODES = os.environ.get("NODES", "3")
 ORIGIN = os.environ.get("ORIGIN") or "quickstart"
 HAS_SITES = NODES == "sites"
 HAS_DEFAULTS = ORIGIN != "quickstart"
 if HAS_DEFAULTS and (ORIGIN not in origins.LABS or HAS_SITES or MODE != "quorum"):
-    raise ValueError(f"ORIGIN is quickstart, or one of {', '.join(origins.LABS)} without a MODE "
-                     "and without sites")
+    raise ValueError(f"ORIGIN is quickstart, or one of {', '.join(origins.LABS)} without "
+                     "REPLICATION and without sites")
 NAMED = faults.NAMED | {fault.name: fault for fault in sites.FAULTS if HAS_SITES}
 CHOSEN = [NAMED[name] for name in os.environ.get("FAULTS", "").split()]
 

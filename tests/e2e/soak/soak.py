@@ -1,8 +1,8 @@
 """A cluster under full load of CPU and disk, in which nothing must happen; see `make soak`.
 
 The load is pgbench, a probe, busy loops on every core and, on each node, a writer that syncs.
-MINUTES says for how long, MODE whether commits wait for a standby. Where they do, a primary is
-suspected soonest. What the cluster had to bear is printed.
+MINUTES says for how long, REPLICATION whether commits wait for a standby. Where they do, a
+primary is suspected soonest. What the cluster had to bear is printed.
 """
 
 import contextlib
@@ -14,7 +14,7 @@ from lab import now
 
 MINUTES = float(os.environ.get("MINUTES", "30"))
 MODES = {"async": "off", "sync": "on", "quorum": "quorum"}
-DCS = {"synchronous_mode": MODES[os.environ.get("MODE", "quorum")]}
+DCS = {"synchronous_mode": MODES[os.environ.get("REPLICATION", "quorum")]}
 
 POLL_SECONDS = 1.0
 SPIN = "while :; do :; done"
