@@ -20,10 +20,10 @@ NAME = "floating"
 OURS = f"FROM pg_stat_activity WHERE application_name = '{NAME}'"
 
 
-def known(lab: Lab) -> set[int | None]:
-    """How many sessions the nodes know of. None stands for an older release."""
+def known(lab: Lab) -> set[int]:
+    """How many sessions the nodes know of."""
     states = [lab.wait_for(lambda: lab.state(name), f"the state of {name}") for name in lab.nodes]
-    return {state.get("vip_tickle", {}).get("sessions") for state in states}
+    return {state["vip_tickle"]["sessions"] for state in states}
 
 
 def begin_to_wait(lab: Lab) -> Any:
@@ -45,17 +45,16 @@ def hanging(lab: Lab, sessions: list[Any]) -> set[int]:
 def none_hangs(lab: Lab) -> Iterator[None]:
     """The cluster is whole before and after the block."""
     lab.wait_for(lambda: lab.try_sql(dsn(VIP), "SELECT 1"), "the floating address")
-    lab.wait_for(lambda: known(lab) <= {0, None} or None in known(lab), "an empty report")
+    lab.wait_for(lambda: known(lab) == {0}, "an empty report")
     cursors = [begin_to_wait(lab) for _ in range(SESSIONS)]
     sessions = [cursor.connection for cursor in cursors]
     try:
-        lab.wait_for(lambda: known(lab) == {SESSIONS} or None in known(lab), "the report")
-        is_promised = None not in known(lab)
+        lab.wait_for(lambda: known(lab) == {SESSIONS}, "the report")
         daemons = {name: node.daemon for name, node in lab.nodes.items()}
         yield
         # Reports are only in memory, so a daemon must have lived through it.
         remembers = any(node.daemon is daemons.get(name) for name, node in lab.nodes.items())
-        if is_promised and remembers and None not in known(lab):
+        if remembers:
             lab.wait_for(lambda: not hanging(lab, sessions), "the end of the sessions that hang")
         lab.sql(lab.wait_for_primary(), f"SELECT pg_terminate_backend(pid) {OURS}")
     finally:
