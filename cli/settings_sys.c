@@ -94,9 +94,6 @@ static enum status take_texts(
     if (status == STATUS_OK && settings->username[0] == '\0') {
         status = take_login(tree, root, &api_login, settings, err);
     }
-    if (status == STATUS_OK) {
-        status = take_flag(root, "ctl.force_without_quorum", &settings->force_without_quorum, err);
-    }
     return status != STATUS_OK ? status : take_flag(root, "ctl.insecure", &settings->insecure, err);
 }
 

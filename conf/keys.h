@@ -156,10 +156,6 @@
       "Name and password in one text, as older files have them.")                                  \
     X("ctl.insecure", "CTL_INSECURE", BOOL, ctl.insecure, "", "false", NULL, RELOAD,               \
       "The command line does not check the certificates of the API.")                              \
-    X("ctl.force_without_quorum", "CTL_FORCE_WITHOUT_QUORUM", BOOL, ctl.force_without_quorum, "",  \
-      "false", NULL, RELOAD,                                                                       \
-      "`failover --force` also goes on without a quorum, as in 0.3.0. If the last primary is "     \
-      "only cut off, there are two primaries then.")                                               \
     X("ctl.cacert", "CTL_CACERT", TEXT, ctl.cacert, "", NULL, "/etc/pgbaton/ca.crt", RELOAD,       \
       "These authorities sign the certificates of the API. The default is restapi.cafile.")        \
     X("ctl.certfile", "CTL_CERTFILE", TEXT, ctl.certfile, "", NULL, "/etc/pgbaton/client.crt",     \

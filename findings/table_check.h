@@ -334,6 +334,11 @@ ROW(POOLER_RETRIES_LONG, CHECK_HERE, WARNING, 0,
     "at {*host}: queries that were sent to a lost primary keep its pool full for minutes",
     "{first}put net.ipv4.tcp_retries2 = 5 into /etc/sysctl.d/60-" PRODUCT_NAME ".conf, and run "
     "`sysctl --system`")
+ROW(POOLER_USER_TIMEOUT, CHECK_HERE, NOTE, 0,
+    "at {*host}: tcp_user_timeout also disconnects healthy sessions, such as a large COPY that waits "
+    "for a lock",
+    "remove it from pgbouncer.ini, put net.ipv4.tcp_retries2 = 5 into /etc/sysctl.d/60-" PRODUCT_NAME
+    ".conf, and run `sysctl --system`")
 ROW(POOLER_LOGIN_FAILS, CHECK_HERE, WRONG, 0,
     "at {*host}: a login through it does not reach the primary: {why}",
     "if a primary serves, see `journalctl -u pgbouncer`; " CTL("pgbouncer enable")

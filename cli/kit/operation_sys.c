@@ -49,7 +49,7 @@ uint32_t operation_index(const struct operation *operation, const char *name)
 
 /* --- The journal --- */
 
-/* Release 0.4.0 writes numbers as texts. */
+/* A journal has its numbers as texts. */
 static struct node *make_number(struct tree *tree, uint64_t number)
 {
     char text[24];
@@ -111,7 +111,6 @@ enum status operation_save(const struct operation *operation, struct err *err)
     }
     tree_put(&tree, journal, "version", make_number(&tree, JOURNAL_VERSION));
     tree_put(&tree, journal, "at", tree_string(&tree, operation_step(operation)->name));
-    tree_put(&tree, journal, "step", make_number(&tree, operation_step(operation)->number));
     tree_put(&tree, journal, "undoing", operation->is_undoing ? make_number(&tree, 1) : NULL);
     for (const struct operation_field *at = operation->kind->fields; at != NULL && at->key != NULL;
          at++) {

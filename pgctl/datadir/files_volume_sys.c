@@ -34,8 +34,7 @@
 #define NOTE_SIZE ((size_t)8 * FILES_PATH_SIZE)
 #define END_MS    5000
 
-/* Releases up to 0.3.0 would take a bind mount for a volume that is missing. So a note that names
- * one begins with this line, and they ignore it as the note of another directory. */
+/* Releases up to 0.7.0 have put this line before a note that names a bind mount. */
 #define BIND_MARK "With bind mounts:\n"
 
 /* The entry in the parent still has the inode of the directory that a mount covers. */
@@ -54,25 +53,6 @@ static bool covers_another(const char *dir, const char *parent, ino_t inode)
     }
     (void)closedir(entries); /* Was only read. */
     return covers;
-}
-
-static bool has_device_of_parent(const char *dir)
-{
-    char parent[FILES_PATH_SIZE + 3];
-    struct stat above;
-    struct stat info;
-
-    (void)snprintf(parent, sizeof parent, "%s/..", dir);
-    return stat(dir, &info) == 0 && stat(parent, &above) == 0 && info.st_dev == above.st_dev;
-}
-
-static enum status write_note(
-    const char *path, const char note[NOTE_SIZE], bool has_bind_mount, mode_t mode, struct err *err)
-{
-    char text[sizeof BIND_MARK + NOTE_SIZE];
-
-    (void)snprintf(text, sizeof text, "%s%s", has_bind_mount ? BIND_MARK : "", note);
-    return file_replace_if_changed(path, text, strlen(text), mode, NULL, err);
 }
 
 static enum status read_note(const char *path, char note[NOTE_SIZE], struct err *err)
@@ -115,8 +95,8 @@ static void find_mount_point(const char *data_dir, char dir[FILES_PATH_SIZE])
     }
 }
 
-/* Each volume once. What does not fit any more is not watched. True for a bind mount. */
-static bool add_volume(char note[NOTE_SIZE], const char *place)
+/* Each volume once. What does not fit any more is not watched. */
+static void add_volume(char note[NOTE_SIZE], const char *place)
 {
     const size_t length = strlen(note);
     char line[FILES_PATH_SIZE + 2];
@@ -127,7 +107,6 @@ static bool add_volume(char note[NOTE_SIZE], const char *place)
     if (dir[0] != '\0' && strstr(note, line) == NULL && length + strlen(line) < NOTE_SIZE) {
         (void)snprintf(&note[length], NOTE_SIZE - length, "%s\n", dir);
     }
-    return dir[0] != '\0' && has_device_of_parent(dir);
 }
 
 enum status files_keep_volumes(
@@ -135,15 +114,15 @@ enum status files_keep_volumes(
 {
     char note[NOTE_SIZE];
     const size_t head = (size_t)snprintf(note, sizeof note, "%s\n", files->data_dir);
-    bool has_bind_mount = add_volume(note, files->data_dir);
 
+    add_volume(note, files->data_dir);
     for (uint32_t i = 0; i < count; i++) {
-        has_bind_mount = add_volume(note, places[i]) || has_bind_mount;
+        add_volume(note, places[i]);
     }
     if (strlen(note) == head) {
         return files_forget_volumes(files, err);
     }
-    return write_note(files->volume_path, note, has_bind_mount, 0600, err);
+    return file_replace_if_changed(files->volume_path, note, strlen(note), 0600, NULL, err);
 }
 
 static bool is_below(const char *path, const char *dir)
@@ -349,7 +328,6 @@ enum status files_keep_store_volume(const struct files *files, struct err *err)
     char path[FILES_PATH_SIZE];
     char note[NOTE_SIZE];
     size_t length;
-    bool is_bind_mount;
     enum status status = files_path(path, files->data_dir, FILES_STORE_NOTE_NAME, err);
 
     if (status != STATUS_OK) {
@@ -358,13 +336,13 @@ enum status files_keep_store_volume(const struct files *files, struct err *err)
     files_dir_of(files->volume_path, store_dir);
     find_mount_point(store_dir, volume);
     find_mount_point(files->data_dir, own_volume);
-    is_bind_mount = has_device_of_parent(volume);
     length = print_store_head(store_dir, note);
     (void)snprintf(&note[length], NOTE_SIZE - length, "%s\n", volume);
     files_act_begin(files);
-    status = volume[0] == '\0' || text_equal(volume, own_volume)
-                 ? file_remove(path, err)
-                 : write_note(path, note, is_bind_mount, files_mode_at(path), err);
+    status =
+        volume[0] == '\0' || text_equal(volume, own_volume)
+            ? file_remove(path, err)
+            : file_replace_if_changed(path, note, strlen(note), files_mode_at(path), NULL, err);
     files_act_end(files);
     return status;
 }
