@@ -1,11 +1,11 @@
 #include "api/events_file_json.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/events_json.h"
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "ha/events/event_msgpack.h"
 
 /* The file tells nothing of the cluster, so its view stays empty. */
@@ -39,7 +39,7 @@ enum status events_read_file(const char *store_dir, char **json, struct err *err
     enum status status;
 
     ASSERT(stored != NULL);
-    (void)snprintf(path, sizeof path, "%s/" EVENT_FILE_NAME, store_dir);
+    path_print(path, sizeof path, "%s/" EVENT_FILE_NAME, store_dir);
     status = file_read_alloc(path, EVENT_FILE_BYTES_MAX, &bytes, &size, err);
     if (status == STATUS_OK) {
         status = event_decode((const uint8_t *)bytes, size, true, &stored->store, err);

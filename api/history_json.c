@@ -1,12 +1,12 @@
 #include "api/history_json.h"
 
 #include <jansson.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "conf/history_file.h"
 
 #define PATH_SIZE 4096
@@ -21,7 +21,7 @@ char *history_read_earlier(const char *store_dir)
     if (store_dir == NULL) {
         return NULL;
     }
-    (void)snprintf(path, sizeof path, "%s/" HISTORY_FILE_NAME, store_dir);
+    path_print(path, sizeof path, "%s/" HISTORY_FILE_NAME, store_dir);
     if (file_read_alloc(path, HISTORY_FILE_BYTES, &text, NULL, &err) != STATUS_OK) {
         if (err.status != STATUS_NOT_FOUND) {
             log_warning("the history lacks its earlier entries: %s", err.text);

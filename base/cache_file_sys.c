@@ -9,12 +9,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/path.h"
+
 static bool give_to_owner_of_dir(int fd, const char *path)
 {
     char dir[PATH_MAX];
     struct stat info;
 
-    (void)snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(path, '/') - path + 1), path);
+    path_print(dir, sizeof dir, "%.*s", (int)(strrchr(path, '/') - path + 1), path);
     return stat(dir, &info) == 0 && fchown(fd, info.st_uid, info.st_gid) == 0;
 }
 

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "base/text.h"
 
 static enum status sys_err(struct err *err, const char *what, const char *path)
@@ -212,7 +213,7 @@ static bool is_foreign(const char *path, uid_t user)
     if (lstat(path, &info) != 0 || info.st_uid == geteuid() || info.st_uid == user) {
         return false;
     }
-    (void)snprintf(dir, sizeof dir, "%.*s.", slash == NULL ? 0 : (int)(slash - path) + 1, path);
+    path_print(dir, sizeof dir, "%.*s.", slash == NULL ? 0 : (int)(slash - path) + 1, path);
     return stat(dir, &info) == 0 && (info.st_mode & S_ISVTX) != 0;
 }
 

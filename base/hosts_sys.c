@@ -20,6 +20,7 @@
 #include "base/file_sys.h"
 #include "base/ip_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/thread_sys.h"
 #include "base/time.h"
@@ -199,8 +200,7 @@ void hosts_open(const char *dir, bool writes)
     char *rest = NULL;
     size_t length = 0;
     struct err err;
-    const int path_length = snprintf(path, sizeof path, "%s/hosts", dir);
-    const bool fits = path_length > 0 && (size_t)path_length < sizeof path;
+    const bool fits = path_print(path, sizeof path, "%s/hosts", dir);
     enum status status = fits ? file_read_alloc(path, FILE_BYTES, &data, &length, &err)
                               : ERR(&err, INVALID, "the name of \"%s\" is too long", dir);
 

@@ -1,11 +1,11 @@
 #include "cli/settings_sys.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/file_sys.h"
 #include "base/hosts_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "cli/kit/node_sys.h"
 #include "conf/load_sys.h"
@@ -115,7 +115,7 @@ static enum status take_authority(
 
     settings->only_https = verifies && hosts == NULL;
     if (tree_get(root, "ctl.cacert") == NULL) {
-        (void)snprintf(
+        path_print(
             path, sizeof path, "%s/" CONF_TLS_AUTHORITY_FILE, text_of(root, "raft.data_dir"));
         settings->cacert = tree_text(tree, path);
     }

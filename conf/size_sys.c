@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "base/text.h"
 
 #define TEXT_SIZE  8192
@@ -22,7 +23,7 @@ static void read_text(const char *dir, const char *name, char text[TEXT_SIZE])
     char path[PATH_MAX];
     struct err missing;
 
-    text_print(path, sizeof path, "%s/%s", dir, name);
+    path_print(path, sizeof path, "%s/%s", dir, name);
     if (file_read(path, text, TEXT_SIZE, NULL, &missing) != STATUS_OK) {
         text[0] = '\0';
     }
@@ -85,7 +86,7 @@ static void obey_groups(const char *root, char *line, struct tuning_size *size)
     *group++ = '\0';
     for (char *end = group + strlen(group); end != NULL; end = strrchr(group, '/')) {
         *end = '\0';
-        text_print(dir, sizeof dir, "%s" GROUPS_DIR "/%s%s", root, controllers + 1, group);
+        path_print(dir, sizeof dir, "%s" GROUPS_DIR "/%s%s", root, controllers + 1, group);
         obey_group(dir, size);
     }
 }

@@ -11,6 +11,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "daemon/daemon_impl_uv.h"
@@ -38,7 +39,7 @@ struct mover {
 static void name_copy_file(const struct daemon *daemon, char path[PATH_SIZE])
 {
     _Static_assert(sizeof daemon->data_dir + sizeof "/copy" <= PATH_SIZE, "the path fits");
-    (void)snprintf(path, PATH_SIZE, "%s/copy", daemon->data_dir);
+    path_print(path, PATH_SIZE, "%s/copy", daemon->data_dir);
 }
 
 static void become_copy(struct mover *mover, const char *why)

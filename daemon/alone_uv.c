@@ -14,6 +14,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "daemon/daemon_impl_uv.h"
 
@@ -30,7 +31,7 @@ static enum status find_place(const struct daemon *daemon, struct place *place, 
     const enum status status =
         file_read("/proc/sys/kernel/random/boot_id", place->boot, sizeof place->boot, NULL, err);
 
-    (void)snprintf(place->path, sizeof place->path, "%s/alone", daemon->data_dir);
+    path_print(place->path, sizeof place->path, "%s/alone", daemon->data_dir);
     if (status == STATUS_OK) {
         place->boot[strcspn(place->boot, "\n")] = '\0';
     }

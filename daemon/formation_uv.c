@@ -9,6 +9,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "base/words.h"
@@ -77,7 +78,7 @@ static bool store_has(const struct daemon *daemon, const char *name)
 {
     char path[sizeof daemon->data_dir + 32];
 
-    text_print(path, sizeof path, "%s/%s", daemon->data_dir, name);
+    path_print(path, sizeof path, "%s/%s", daemon->data_dir, name);
     return file_exists(path);
 }
 

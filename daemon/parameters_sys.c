@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/os/programs_sys.h"
 #include "pgfiles/version_file.h"
@@ -95,7 +96,7 @@ static uint32_t read_major(const char *data_dir)
     size_t length = 0;
     struct err err;
 
-    (void)snprintf(path, sizeof path, "%s/PG_VERSION", data_dir == NULL ? "" : data_dir);
+    path_print(path, sizeof path, "%s/PG_VERSION", data_dir == NULL ? "" : data_dir);
     if (file_read_alloc(path, NAME_SIZE, &text, &length, &err) == STATUS_OK) {
         major = version_file_parse(text).major;
     }
@@ -120,7 +121,7 @@ static bool find_server(const struct conf_postgresql *postgresql, struct server 
                    sizeof dir)) {
         return false;
     }
-    (void)snprintf(server->program, sizeof server->program, "%s/%s", dir, name);
+    path_print(server->program, sizeof server->program, "%s/%s", dir, name);
     return ask(server->program, describe, server->list, sizeof server->list) &&
            strstr(server->list, "\nwork_mem\t") != NULL;
 }

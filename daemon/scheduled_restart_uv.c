@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "daemon/daemon_impl_uv.h"
 #include "ha/report/view.h"
@@ -18,7 +19,7 @@ void schedule_load(struct daemon *daemon, struct ha_schedule *schedule)
     struct ha_schedule found = {0};
     char *at = file->text;
 
-    text_print(file->path, sizeof file->path, "%s/restart", daemon->data_dir);
+    path_print(file->path, sizeof file->path, "%s/restart", daemon->data_dir);
     file->status = file_read(file->path, file->text, sizeof file->text, NULL, &file->err);
     if (file->status == STATUS_OK) {
         found.restart.at_wall_ms = strtoull(at, &at, 10);

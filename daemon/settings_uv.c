@@ -12,6 +12,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "conf/method.h"
@@ -328,7 +329,7 @@ static void take_kept_config(struct daemon *daemon)
     if (conf->witness || daemon->new_config == NULL) {
         return;
     }
-    text_print(path, sizeof path, "%s/patroni.dynamic.json", conf->postgresql.data_dir);
+    path_print(path, sizeof path, "%s/patroni.dynamic.json", conf->postgresql.data_dir);
     status = file_read_alloc(path, CONF_FILE_BYTES, &json, &length, &err);
     if (status == STATUS_OK) {
         status = conf_effective_create(conf, json, length, &daemon->problems, &stored, &err);
@@ -447,8 +448,7 @@ static enum status find_guard(struct daemon *daemon, struct err *err)
     slash = strrchr(self, '/');
     ASSERT(slash != NULL);
     *slash = '\0';
-    rc = snprintf(daemon->guard_path, sizeof daemon->guard_path, "%s/" GUARD_NAME, self);
-    return rc > 0 && (size_t)rc < sizeof daemon->guard_path
+    return path_print(daemon->guard_path, sizeof daemon->guard_path, "%s/" GUARD_NAME, self)
                ? STATUS_OK
                : ERR(err, INVALID, "the path of this program is too long");
 }

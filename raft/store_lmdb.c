@@ -26,6 +26,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "raft/disk_sys.h"
 #include "raft/record.h"
 
@@ -787,7 +788,7 @@ bool store_lmdb_exists(const char *dir)
 {
     char path[PATH_MAX];
 
-    (void)snprintf(path, sizeof path, "%s/data.mdb", dir);
+    path_print(path, sizeof path, "%s/data.mdb", dir);
     return file_exists(path);
 }
 

@@ -5,7 +5,6 @@
 #include <linux/magic.h>
 #include <netdb.h>
 #include <netinet/in.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -18,6 +17,7 @@
 #include "base/file_sys.h"
 #include "base/ip_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/check/here_postgres_sys.h"
 #include "cli/kit/dirs_sys.h"
 #include "cli/kit/installed_sys.h"
@@ -166,7 +166,7 @@ static uint32_t measure_sync(const char *dir)
     uint64_t end_ms;
     int fd;
 
-    (void)snprintf(path, sizeof path, "%s/pgbaton.check.XXXXXX", dir);
+    path_print(path, sizeof path, "%s/pgbaton.check.XXXXXX", dir);
     fd = mkstemp(path);
     if (fd == -1) {
         return HERE_NOT_MEASURED; /* The directory is not there yet. */

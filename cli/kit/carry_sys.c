@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/dirs_sys.h"
 #include "pgctl/format/owned.h"
 
@@ -283,7 +284,7 @@ enum status carry_to_stash(const char *data, const char *config, struct err *err
     char real[PATH_MAX];
     enum status status = read_configuration(data, config, &stashing.configuration, err);
 
-    (void)snprintf(
+    path_print(
         stashing.dir, sizeof stashing.dir, "%s" OWNED_STASH_ENDING,
         realpath(data, real) != NULL ? real : data);
     status = status != STATUS_OK ? status : dirs_each(data, stash_entry, &stashing, err);
@@ -305,7 +306,7 @@ static enum status replace_entry(const char *path, const char *name, void *conte
     const enum owned_by owner = owned_judge(name, is_dir(path), replacing->configuration);
     char to[2 * PATH_MAX];
 
-    (void)snprintf(to, sizeof to, "%s/%s", replacing->carry.to, name);
+    path_print(to, sizeof to, "%s/%s", replacing->carry.to, name);
     if ((owner == OWNED_BY_DATABASE && !text_equal(name, "postmaster.opts")) ||
         (owner == OWNED_BY_UNKNOWN && file_exists(to))) {
         return STATUS_OK;

@@ -9,17 +9,17 @@
 #include <sys/stat.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 
 const char *dirs_print(char path[PATH_MAX], const char *format, ...)
 {
     va_list args;
-    int length;
 
     va_start(args, format);
-    length = vsnprintf(path, PATH_MAX, format, args);
+    path_printv(path, PATH_MAX, format, args);
     va_end(args);
-    return length >= 0 && length < PATH_MAX ? path : "";
+    return path;
 }
 
 void dirs_resolve(const char *path, char real[DIRS_PATH_SIZE])
@@ -112,7 +112,7 @@ enum status dirs_each(const char *dir, dirs_visitor *visit, void *context, struc
                                 : ERR(err, IO, "could not read \"%s\": %s", dir, strerror(errno));
             break;
         }
-        if (snprintf(path, sizeof path, "%s/%s", dir, entry->d_name) >= (int)sizeof path) {
+        if (!path_print(path, sizeof path, "%s/%s", dir, entry->d_name)) {
             status =
                 ERR(err, INVALID, "a path in \"%s\" is too long: it has %d bytes or more", dir,
                     PATH_MAX);

@@ -11,8 +11,7 @@
 
 #define DIRS_PATH_SIZE 1024
 
-/* A path or an option, as printf() makes it. It lives until the end of the enclosing block. One
- * that is too long is "", which names no file. */
+/* A path or an option, as path_print() makes it. It lives until the end of the enclosing block. */
 #define DIRS_PATH(...) dirs_print((char[PATH_MAX]){0}, __VA_ARGS__)
 PRINTF(2, 3) const char *dirs_print(char path[PATH_MAX], const char *format, ...);
 

@@ -1,6 +1,5 @@
 #include "cli/kit/node_sys.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -8,6 +7,7 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/kit/dirs_sys.h"
 #include "cli/kit/installed_sys.h"
 #include "cli/kit/run_sys.h"
@@ -86,7 +86,7 @@ enum status this_node_forget_members(const char *data_dir, struct err *err)
     if (data_dir == NULL || data_dir[0] == '\0') {
         return STATUS_OK;
     }
-    text_print(path, sizeof path, "%s/" RECORD_MEMBERS_FILE_NAME, data_dir);
+    path_print(path, sizeof path, "%s/" RECORD_MEMBERS_FILE_NAME, data_dir);
     return file_is_missing(path) ? STATUS_OK : file_remove(path, err);
 }
 
@@ -157,7 +157,7 @@ void this_node_look_at_programs(
             return;
         }
     }
-    (void)snprintf(
+    path_print(
         programs->postgres, sizeof programs->postgres, "%s%s%s", names[0][0] == '/' ? "" : dir,
         names[0][0] == '/' ? "" : "/", names[0]);
     (void)run_program(
@@ -242,7 +242,7 @@ uint32_t this_node_try_parameters(
     if (text.length == 0 || text_overflowed(&text) || mkdtemp(above) == NULL) {
         return 0;
     }
-    (void)snprintf(dir, sizeof dir, "%s/%s", above, TRIAL_DIR);
+    path_print(dir, sizeof dir, "%s/%s", above, TRIAL_DIR);
     if (mkdir(dir, 0700) == 0 &&
         file_replace(DIRS_PATH("%s/postgresql.auto.conf", dir), "", 0, 0600, &err) == STATUS_OK &&
         file_replace(DIRS_PATH("%s/postgresql.conf", dir), settings, text.length, 0600, &err) ==

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/worker_sys.h"
 #include "cli/member.h"
 #include "conf/tree_json.h"
@@ -26,8 +27,8 @@ void operation_init(
 {
     *operation = (struct operation){.kind = kind, .ctl = ctl, .job = job};
     if (dir != NULL) {
-        (void)snprintf(operation->journal, PATH_MAX, "%s/%s.json", dir, kind->name);
-        (void)snprintf(operation->log, PATH_MAX, "%s/%s.log", dir, kind->name);
+        path_print(operation->journal, PATH_MAX, "%s/%s.json", dir, kind->name);
+        path_print(operation->log, PATH_MAX, "%s/%s.log", dir, kind->name);
     }
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "pgctl/pgbouncer/names.h"
@@ -19,7 +20,7 @@ static struct sql_pq *dial(
     char line[256];
     char password[POOLER_PASSWORD_SIZE];
 
-    text_print(path, sizeof path, "%s/" POOLER_USERS_FILE, conf->directory);
+    path_print(path, sizeof path, "%s/" POOLER_USERS_FILE, conf->directory);
     if (file_read(path, line, sizeof line, NULL, err) != STATUS_OK) {
         return NULL;
     }

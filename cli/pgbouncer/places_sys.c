@@ -6,6 +6,7 @@
 
 #include "base/file_sys.h"
 #include "base/layout_sys.h"
+#include "base/path.h"
 #include "cli/pgbouncer/pooling.h"
 
 #define HOME_MAX (THIS_NODE_PATH_SIZE - 64) /* The names of the files must fit behind it. */
@@ -41,12 +42,12 @@ static void name_files(const char *home, struct pooling_files *files)
 {
     const size_t size = THIS_NODE_PATH_SIZE;
 
-    text_print(files->directory, size, "%s/pgbouncer", home);
-    text_print(files->databases, size, "%s/databases.ini", files->directory);
-    text_print(files->hba, size, "%s/" POOLER_HBA_FILE, files->directory);
-    text_print(files->users, size, "%s/" POOLER_USERS_FILE, files->directory);
-    text_print(files->members, size, "%s/" POOLER_MEMBERS_FILE, files->directory);
-    text_print(files->greeting, size, "%s/" POOLER_GREETING_FILE, files->directory);
+    path_print(files->directory, size, "%s/pgbouncer", home);
+    path_print(files->databases, size, "%s/databases.ini", files->directory);
+    path_print(files->hba, size, "%s/" POOLER_HBA_FILE, files->directory);
+    path_print(files->users, size, "%s/" POOLER_USERS_FILE, files->directory);
+    path_print(files->members, size, "%s/" POOLER_MEMBERS_FILE, files->directory);
+    path_print(files->greeting, size, "%s/" POOLER_GREETING_FILE, files->directory);
 }
 
 /*

@@ -3,13 +3,13 @@
  * The package's own files stay as they are, so an upgrade of it asks nothing.
  */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/pgbouncer/pooling.h"
@@ -69,7 +69,7 @@ static bool runs_with_our_file(void)
     char pid[64];
     char path[128];
 
-    text_print(path, sizeof path, "/proc/%s/cmdline", show("MainPID", pid));
+    path_print(path, sizeof path, "/proc/%s/cmdline", show("MainPID", pid));
     return file_has(path, POOLING_INI);
 }
 

@@ -15,6 +15,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/ip_sys.h"
+#include "base/path.h"
 #include "base/time.h"
 #include "cli/member.h"
 #include "cli/nodes.h"
@@ -79,7 +80,7 @@ static void read_peers(struct inquiry *inquiry)
     char *rest = inquiry->file;
     struct err err;
 
-    text_print(
+    path_print(
         path, sizeof path, "%s/" POOLER_MEMBERS_FILE,
         inquiry->watcher->node->file.conf.pgbouncer.directory);
     if (file_read(path, inquiry->file, sizeof inquiry->file, NULL, &err) != STATUS_OK) {

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/server_sys.h"
 #include "cli/pgbouncer/auth_login_sys.h"
@@ -118,7 +119,7 @@ pid_t watch_find_process(const struct watcher *watcher)
     if (fd == -1) {
         return 0;
     }
-    text_print(
+    path_print(
         address.sun_path, sizeof address.sun_path, "%s/.s.PGSQL.%d", node_text(conf->hosts->first),
         (int)conf->port);
     if (connect(fd, (const struct sockaddr *)&address, sizeof address) != 0 ||
@@ -126,7 +127,7 @@ pid_t watch_find_process(const struct watcher *watcher)
         peer.pid = 0;
     }
     (void)close(fd);
-    text_print(path, sizeof path, "/proc/%d/cmdline", (int)peer.pid);
+    path_print(path, sizeof path, "/proc/%d/cmdline", (int)peer.pid);
     return peer.pid > 0 && file_read(path, words, sizeof words, &length, &err) == STATUS_OK &&
                    memmem(words, length, POOLING_INI, sizeof POOLING_INI) != NULL
                ? peer.pid

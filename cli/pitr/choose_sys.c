@@ -11,6 +11,7 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "cli/pitr/contents_sys.h"
 #include "cli/pitr/fetch_sys.h"
 #include "cli/pitr/repository/archive_sys.h"
@@ -147,7 +148,7 @@ static bool differs(const struct choice *choice, uint32_t timeline, uint64_t lsn
     bool is_other;
 
     wal_file_print(timeline, lsn, shape, name);
-    (void)snprintf(path, sizeof path, "%s/pg_wal/%s", live, name);
+    path_print(path, sizeof path, "%s/pg_wal/%s", live, name);
     is_other =
         file_read_alloc(path, shape.segment_bytes, &bytes[0], &length[0], &unknown) == STATUS_OK &&
         fetch_wal(choice->recovery, live, name, &bytes[1], &length[1], &unknown) == STATUS_OK &&

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/kit/await.h"
 #include "cli/kit/run_sys.h"
 #include "cli/pitr/contents_sys.h"
@@ -155,7 +156,7 @@ enum status fetch_wal(
     if (mkdtemp(dir) == NULL) {
         return ERR(err, IO, "could not make a directory in /tmp: %s", strerror(errno));
     }
-    (void)snprintf(path, sizeof path, "%s/wal", dir);
+    path_print(path, sizeof path, "%s/wal", dir);
     status = fetch_wal_to(recovery, data, name, path, err);
     status =
         status != STATUS_OK ? status : file_read_alloc(path, SEGMENT_BYTES_MAX, bytes, length, err);

@@ -11,6 +11,7 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "cli/pitr/links_sys.h"
 
@@ -93,7 +94,7 @@ enum status fit_check_renames(const char *data, struct err *err)
     struct stat info;
 
     text_copy_cut(dir, sizeof dir, data);
-    (void)snprintf(wal, sizeof wal, "%s/pg_wal", data);
+    path_print(wal, sizeof wal, "%s/pg_wal", data);
     if (lstat(wal, &info) == 0 && S_ISDIR(info.st_mode) && is_mount_point(wal, data)) {
         return ERR(
             err, INVALID,

@@ -1,7 +1,6 @@
 #include "cli/pitr/links_sys.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -9,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/run_sys.h"
 
 const char *links_print(char *path, const char *format, ...)
@@ -16,7 +16,7 @@ const char *links_print(char *path, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    (void)vsnprintf(path, LINKS_FILE_SIZE, format, args); /* The callers limit the parts. */
+    path_printv(path, LINKS_FILE_SIZE, format, args);
     va_end(args);
     return path;
 }

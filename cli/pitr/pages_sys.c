@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/kit/await.h"
 #include "cli/pitr/fetch_sys.h"
 
@@ -20,7 +21,7 @@ enum status pages_make_scratch(char dir[DIRS_PATH_SIZE], struct err *err)
         if (places[i] == NULL || places[i][0] != '/') {
             continue;
         }
-        (void)snprintf(dir, DIRS_PATH_SIZE, "%s/" PRODUCT_NAME ".XXXXXX", places[i]);
+        path_print(dir, DIRS_PATH_SIZE, "%s/" PRODUCT_NAME ".XXXXXX", places[i]);
         if (mkdtemp(dir) != NULL) {
             return STATUS_OK;
         }

@@ -13,6 +13,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/kit/await.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/run_sys.h"
@@ -52,7 +53,7 @@ const char *recovery_path(const struct recovery *recovery, const char *name)
 {
     static char path[LINKS_FILE_SIZE];
 
-    (void)snprintf(path, sizeof path, "%s/%s", recovery->dir, name);
+    path_print(path, sizeof path, "%s/%s", recovery->dir, name);
     return path;
 }
 

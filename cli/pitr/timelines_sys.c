@@ -1,12 +1,12 @@
 #include "cli/pitr/timelines_sys.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 
 #define HISTORY_BYTES ((size_t)16 << 20)
@@ -14,7 +14,7 @@
 
 void timelines_path(const char *dir, uint32_t timeline, char path[LINKS_FILE_SIZE])
 {
-    (void)snprintf(path, LINKS_FILE_SIZE, "%s/pg_wal/%08" PRIX32 ".history", dir, timeline);
+    path_print(path, LINKS_FILE_SIZE, "%s/pg_wal/%08" PRIX32 ".history", dir, timeline);
 }
 
 enum status timelines_read(const char *dir, uint32_t timeline, char **text, struct err *err)

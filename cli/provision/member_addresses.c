@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/cluster.h"
 #include "cli/member.h"
 #include "cli/provision/invite.h"
@@ -83,7 +84,7 @@ static void look_at_file(const struct node *own, const struct plan_node *node)
     char *text = NULL;
     struct err unreadable; /* Then the new node tells whether it is refused. */
 
-    (void)snprintf(path, sizeof path, "%s/pg_hba.conf", dir == NULL ? "" : dir);
+    path_print(path, sizeof path, "%s/pg_hba.conf", dir == NULL ? "" : dir);
     if (user != NULL &&
         file_read_alloc(path, CONF_FILE_BYTES, &text, NULL, &unreadable) == STATUS_OK &&
         hba_ask_file(text, user, node->address) == HBA_REFUSED) {

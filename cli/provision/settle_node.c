@@ -6,6 +6,7 @@
 
 #include "api/http/listen_sys.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/dirs_sys.h"
@@ -32,7 +33,7 @@ void settle_path_beside(const struct ctl *ctl, const char *name, char path[PLACE
     const char *own = settle_path(ctl);
     const char *slash = strrchr(own, '/');
 
-    (void)snprintf(
+    path_print(
         path, PLACE_PATH_SIZE, "%.*s%s", slash == NULL ? 0 : (int)(slash - own + 1), own, name);
 }
 
@@ -76,7 +77,7 @@ enum status settle_check_free(struct ctl *ctl, const struct node *root, struct e
     struct node *config = NULL;
 
     /* An upgrade stops all daemons, so none of them could tell of it. */
-    text_print(
+    path_print(
         journal, sizeof journal, "%s/upgrade.json", store_dir == NULL ? PLAN_STORE_DIR : store_dir);
     if (file_exists(journal)) {
         return ERR(

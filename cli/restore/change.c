@@ -5,6 +5,7 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/act/switchover.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
@@ -234,7 +235,7 @@ static bool is_left_to_us(const struct restore *restore, const struct sight *sig
 {
     char signal[LINKS_FILE_SIZE];
 
-    (void)snprintf(signal, sizeof signal, "%s/standby.signal", restore->data);
+    path_print(signal, sizeof signal, "%s/standby.signal", restore->data);
     return sight->is_paused &&
            (!sight->is_granted ||
             (sight->pause_stands && (sight->is_stopped || !file_exists(signal))));
@@ -334,7 +335,7 @@ static bool has_served(const struct restore *restore, const struct sight *sight)
     struct pg_record record;
     struct err none;
 
-    (void)snprintf(path, sizeof path, "%s/" RECORD_FILE_NAME, restore->data);
+    path_print(path, sizeof path, "%s/" RECORD_FILE_NAME, restore->data);
     return file_read(path, text, sizeof text, NULL, &none) == STATUS_OK &&
                    record_parse(text, &record, &none) == STATUS_OK
                ? record.marker_epoch != 0

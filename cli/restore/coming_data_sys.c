@@ -1,6 +1,5 @@
 #include "cli/restore/coming_data_sys.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,6 +9,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "cli/kit/carry_sys.h"
 #include "cli/pitr/timelines_sys.h"
 #include "cli/restore/directory_sets_sys.h"
@@ -142,7 +142,7 @@ static enum status give_record(const struct restore *restore, struct err *err)
     char text[RECORD_TEXT_SIZE];
     struct pg_record going;
 
-    (void)snprintf(path, sizeof path, "%s/" RECORD_FILE_NAME, restore->data);
+    path_print(path, sizeof path, "%s/" RECORD_FILE_NAME, restore->data);
     if (file_read(path, text, sizeof text, NULL, err) != STATUS_OK ||
         record_parse(text, &going, err) != STATUS_OK) {
         return err->status;

@@ -5,11 +5,12 @@
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 
 void sets_name(const char *data, const char *end, char dir[DIRS_PATH_SIZE])
 {
-    (void)snprintf(dir, DIRS_PATH_SIZE, "%s%s", data, end);
+    path_print(dir, DIRS_PATH_SIZE, "%s%s", data, end);
 }
 
 bool sets_exists(const char *data, const char *end)

@@ -10,6 +10,7 @@
 #include "backup/line.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/kit/place_sys.h"
 #include "cli/pitr/fetch_sys.h"
 #include "cli/pitr/fit_sys.h"
@@ -223,7 +224,7 @@ enum status plan_undo(struct restore *restore, struct err *err)
     (void)snprintf(
         facts->in, sizeof facts->in, RESTORE_BEFORE "%" PRIu32, restore->recovery.plan.line);
     sets_name(data, facts->in, dir);
-    (void)snprintf(path, sizeof path, "%s/global/pg_control", dir);
+    path_print(path, sizeof path, "%s/global/pg_control", dir);
     if (server_read_version(dir) != restore->major || stat(path, &info) != 0 ||
         server_read_control(restore->programs, dir, &kept, err) != STATUS_OK ||
         server_read_control(restore->programs, data, &present, err) != STATUS_OK ||

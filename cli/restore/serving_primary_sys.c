@@ -7,6 +7,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/kit/await.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
@@ -206,7 +207,7 @@ void serving_await_backlog(const struct restore *restore)
     if (present == 0) {
         return;
     }
-    (void)snprintf(path, sizeof path, "%s/unarchived", restore->node.file.conf.raft.data_dir);
+    path_print(path, sizeof path, "%s/unarchived", restore->node.file.conf.raft.data_dir);
     while (file_read(path, note, sizeof note, NULL, &none) == STATUS_OK) {
         const unsigned long timeline = strtoul(note + strcspn(note, " "), NULL, 16);
 

@@ -7,6 +7,7 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "cli/kit/dirs_sys.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/run_sys.h"
@@ -307,7 +308,7 @@ static int inquire(void *argument)
         return 0;
     }
     trial.tree = &inquiry->daemon->ctl->tree;
-    text_print(trial.files.trial_dir, sizeof trial.files.trial_dir, "%s/" TRIAL_DIR, above);
+    path_print(trial.files.trial_dir, sizeof trial.files.trial_dir, "%s/" TRIAL_DIR, above);
     if (compare(inquiry, &trial, &is_refused, &err) != STATUS_OK) {
         warn(err.text);
     }

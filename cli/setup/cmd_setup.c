@@ -7,6 +7,7 @@
 
 #include "base/file_sys.h"
 #include "base/layout_sys.h"
+#include "base/path.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/rivals_sys.h"
@@ -174,7 +175,7 @@ static bool has_planned_partners(const struct node *root, const struct node *pla
             return false;
         }
     }
-    text_print(
+    path_print(
         path, sizeof path, "%s/" RECORD_MEMBERS_FILE_NAME,
         member_field(tree_child(root, "postgresql"), "data_dir"));
     return file_exists(path);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/words.h"
 #include "cli/provision/settle_node.h"
 #include "conf/tls.h"
@@ -43,13 +44,13 @@ enum status passwords_remove_files(const struct node *root, const char *store_di
         while (length > 1 && data_dir[length - 1] == '/') {
             length--;
         }
-        (void)snprintf(path, sizeof path, "%.*s.pgpass", length, data_dir);
+        path_print(path, sizeof path, "%.*s.pgpass", length, data_dir);
         status = remove_file(path, named, err);
     }
     if (status == STATUS_OK && store_dir != NULL && store_dir[0] == '/') {
-        (void)snprintf(path, sizeof path, "%s/pgpass", store_dir);
+        path_print(path, sizeof path, "%s/pgpass", store_dir);
         status = remove_file(path, named, err);
-        (void)snprintf(path, sizeof path, "%s/" CONF_TLS_NODE_FILE, store_dir);
+        path_print(path, sizeof path, "%s/" CONF_TLS_NODE_FILE, store_dir);
         status = status == STATUS_OK ? remove_file(path, NULL, err) : status;
     }
     return status;

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/kit/server_sys.h"
@@ -161,7 +162,7 @@ static enum status move_file(const char *path, const char *name, void *to, struc
 {
     char target[3 * PLACE_PATH_SIZE];
 
-    text_print(target, sizeof target, "%s/%s", (const char *)to, name);
+    path_print(target, sizeof target, "%s/%s", (const char *)to, name);
     return name[0] == '.' || text_equal(name, "lost+found") ? STATUS_OK
                                                             : file_rename(path, target, err);
 }
@@ -181,7 +182,7 @@ static enum status move_aside(
     if (status == STATUS_OK || !S_ISDIR(info.st_mode)) {
         return status;
     }
-    (void)snprintf(to, sizeof to, "%s/%s", path, undo->suffix);
+    path_print(to, sizeof to, "%s/%s", path, undo->suffix);
     status = file_make_dirs(to, 0700, err) == STATUS_OK ? dirs_each(path, move_file, to, err)
                                                         : err->status;
     if (status == STATUS_OK) {

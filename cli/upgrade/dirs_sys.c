@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "cli/kit/node_sys.h"
 #include "pgctl/format/owned.h"
 
@@ -39,7 +40,7 @@ static void name_new(const struct upgrade *upgrade, const char *old, char fresh[
     if (at == NULL) {
         (void)snprintf(fresh, UPGRADE_PATH_SIZE, "%.1000s-%u", old, upgrade->to);
     } else {
-        (void)snprintf(
+        path_print(
             fresh, UPGRADE_PATH_SIZE, "%.*s/%u%s", (int)(at - old), old, upgrade->to,
             strchr(at + 1, '/'));
     }
@@ -72,7 +73,7 @@ static void name_new_wal(
     }
     name_new(upgrade, old, fresh);
     if (earlier != NULL || !is_on_volume_of(fresh, old, true)) {
-        (void)snprintf(
+        path_print(
             fresh, UPGRADE_PATH_SIZE, "%.*s/" OWNED_WAL_PREFIX "%u", length, old, upgrade->to);
     }
 }
@@ -158,7 +159,7 @@ void dirs_config_file(const struct upgrade *upgrade, bool is_new, char path[UPGR
     const char *config = is_new ? upgrade->new_config : upgrade->old_config;
     const char *data = is_new ? upgrade->new_data : upgrade->old_data;
 
-    (void)snprintf(
+    path_print(
         path, UPGRADE_FILE_SIZE, "%s/%s.conf", config[0] != '\0' ? config : data,
         upgrade->base_name);
 }

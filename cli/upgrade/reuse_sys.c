@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "cli/kit/run_sys.h"
 #include "cli/upgrade/dirs_sys.h"
@@ -378,8 +379,8 @@ static enum status make_links(
             break;
         }
         name[strcspn(name, "\n")] = '\0';
-        (void)snprintf(from, sizeof from, "%s/%s", old_data, old_name);
-        (void)snprintf(to, sizeof to, "%s/%s", new_data, name);
+        path_print(from, sizeof from, "%s/%s", old_data, old_name);
+        path_print(to, sizeof to, "%s/%s", new_data, name);
         if (link(from, to) != 0 && (errno != ENOENT || !may_be_missing(from))) {
             status = ERR(err, IO, "could not link \"%s\" to \"%s\": %s", to, from, strerror(errno));
         }

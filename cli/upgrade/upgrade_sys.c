@@ -9,6 +9,7 @@
 
 #include "base/attr.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "cli/kit/await.h"
 #include "cli/kit/installed_sys.h"
@@ -296,7 +297,7 @@ static enum status run_check(
         !postmaster.has_relative_socket) {
         return run_pg_upgrade(upgrade, facts, upgrade->old_data, "--check", err);
     }
-    (void)snprintf(shadow, sizeof shadow, "%s/shadow", upgrade->new_data);
+    path_print(shadow, sizeof shadow, "%s/shadow", upgrade->new_data);
     status = file_make_dirs(shadow, 0700, err);
     status = status != STATUS_OK ? status : dirs_each(upgrade->old_data, link_entry, shadow, err);
     status = status != STATUS_OK ? status : write_pid_file(postmaster.socket_dir, shadow, err);

@@ -2,12 +2,12 @@
 
 #include <errno.h>
 #include <ifaddrs.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "pgctl/pgbouncer/auth_hba.h"
 #include "pgctl/pgbouncer/auth_role_pq.h"
 
@@ -42,7 +42,7 @@ static enum status write_interfaces(const char *data_dir, struct text *text, str
     if (text_overflowed(text)) {
         return ERR(err, FULL, "this machine has too many addresses");
     }
-    (void)snprintf(path, sizeof path, "%s/" POOLER_INTERFACES_FILE, data_dir);
+    path_print(path, sizeof path, "%s/" POOLER_INTERFACES_FILE, data_dir);
     return file_replace_if_changed(path, text->data, text->length, 0644, NULL, err);
 }
 
@@ -64,7 +64,7 @@ static void keep_users(struct pgbouncer_auth_files *files, struct text *text)
     char path[PATH_SIZE];
     struct err err;
 
-    (void)snprintf(path, sizeof path, "%s/" POOLER_USERS_FILE, files->directory);
+    path_print(path, sizeof path, "%s/" POOLER_USERS_FILE, files->directory);
     if (files->password[0] != '\0') {
         text_addf(text, POOLER_USERS_BEGIN "%s\"\n", files->password);
         keep(files, path, text);
@@ -82,7 +82,7 @@ static void keep_members(struct pgbouncer_auth_files *files)
     char path[PATH_SIZE];
     struct err err;
 
-    (void)snprintf(path, sizeof path, "%s/" POOLER_MEMBERS_FILE, files->directory);
+    path_print(path, sizeof path, "%s/" POOLER_MEMBERS_FILE, files->directory);
     if (files->members[0] != '\0' &&
         file_replace_if_changed(path, files->members, strlen(files->members), 0600, NULL, &err) !=
             STATUS_OK) {
@@ -116,7 +116,7 @@ static void keep_hba(struct pgbouncer_auth_files *files, struct text *text)
     }
     files->hba[length] = '\0';
     pooler_hba_translate(&source, text);
-    (void)snprintf(path, sizeof path, "%s/" POOLER_HBA_FILE, files->directory);
+    path_print(path, sizeof path, "%s/" POOLER_HBA_FILE, files->directory);
     keep(files, path, text);
 }
 

@@ -16,6 +16,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/pgbouncer/role_login_uv.h"
@@ -262,7 +263,7 @@ void greeting_keep(struct greeting *greeting, struct sql *at_primary, const char
     } else if (greeting->step == STEP_NONE) {
         greeting->awaits_login = sql_backend_pid(at_primary) == 0;
         text_copy_cut(greeting->password, sizeof greeting->password, password);
-        text_print(
+        path_print(
             greeting->path, sizeof greeting->path, "%s/" POOLER_GREETING_FILE,
             daemon->conf.conf.pgbouncer.directory);
         if (sql_query(at_primary, query, ROLE_LOGIN_MS, on_occasion, greeting, &err) != STATUS_OK) {

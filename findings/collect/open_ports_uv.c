@@ -14,7 +14,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>
@@ -25,6 +24,7 @@
 #include "base/clock_sys.h"
 #include "base/hosts_sys.h"
 #include "base/ip_sys.h"
+#include "base/path.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
 
@@ -251,10 +251,10 @@ void open_ports_try_members(
 static bool is_socket_dead(const char *dir, int port)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    const int length =
-        snprintf(address.sun_path, sizeof address.sun_path, "%s/.s.PGSQL.%d", dir, port);
+    const bool fits =
+        path_print(address.sun_path, sizeof address.sun_path, "%s/.s.PGSQL.%d", dir, port);
     const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    const bool is_dead = fd != -1 && (size_t)length < sizeof address.sun_path &&
+    const bool is_dead = fd != -1 && fits &&
                          connect(fd, (const struct sockaddr *)&address, sizeof address) != 0 &&
                          (errno == ENOENT || errno == ECONNREFUSED);
 

@@ -2,11 +2,11 @@
 
 #include <dirent.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 
 /* Only root can read the note, so nobody here knows how far the restore has come. */
@@ -14,7 +14,7 @@ static bool has_note(const char *store_dir)
 {
     char path[MACHINE_PATH_SIZE + 16];
 
-    (void)snprintf(path, sizeof path, "%s/restore.json", store_dir);
+    path_print(path, sizeof path, "%s/restore.json", store_dir);
     return file_exists(path);
 }
 

@@ -1,10 +1,10 @@
 #include "findings/collect/restore_test_sys.h"
 
 #include <limits.h>
-#include <stdio.h>
 
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/when.h"
 #include "conf/tree_json.h"
 #include "conf/value.h"
@@ -54,7 +54,7 @@ enum status restore_test_read(
     size_t length = 0;
 
     *record = stored;
-    (void)snprintf(path, sizeof path, "%s/" FILE_NAME, store_dir);
+    path_print(path, sizeof path, "%s/" FILE_NAME, store_dir);
     if (!file_exists(path)) {
         return STATUS_OK;
     }
@@ -125,7 +125,7 @@ enum status restore_test_write(
     if (tree_json_print(root, 2, &text, err) != STATUS_OK) {
         return err->status;
     }
-    (void)snprintf(path, sizeof path, "%s/" FILE_NAME, store_dir);
+    path_print(path, sizeof path, "%s/" FILE_NAME, store_dir);
     return file_replace(path, bytes, text.length, 0600, err);
 }
 

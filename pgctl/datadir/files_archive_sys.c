@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
@@ -365,7 +366,7 @@ enum status files_write_owed_command(
 {
     char path[FILES_PATH_SIZE + sizeof OWED_SUFFIX];
 
-    (void)snprintf(path, sizeof path, "%s" OWED_SUFFIX, files->unarchived_path);
+    path_print(path, sizeof path, "%s" OWED_SUFFIX, files->unarchived_path);
     if (command != NULL) {
         return file_replace(path, command, strlen(command), 0600, err);
     }
@@ -377,7 +378,7 @@ enum status files_read_owed_command(const struct files *files, char **command, s
     char path[FILES_PATH_SIZE + sizeof OWED_SUFFIX];
     enum status status;
 
-    (void)snprintf(path, sizeof path, "%s" OWED_SUFFIX, files->unarchived_path);
+    path_print(path, sizeof path, "%s" OWED_SUFFIX, files->unarchived_path);
     *command = NULL;
     status = file_read_alloc(path, OWED_BYTES_MAX, command, NULL, err);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_log_sys.h"
@@ -22,7 +23,7 @@
 
 static void name_path(char path[FILES_PATH_SIZE], const char *begin, const char *end)
 {
-    if (snprintf(path, FILES_PATH_SIZE, "%s%s", begin, end) >= FILES_PATH_SIZE) {
+    if (!path_print(path, FILES_PATH_SIZE, "%s%s", begin, end)) {
         path[0] = '\0';
     }
 }

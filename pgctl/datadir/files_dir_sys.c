@@ -14,6 +14,7 @@
 
 #include "base/file_sys.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
@@ -181,7 +182,7 @@ static char *read_history(const char *wal_dir, uint32_t timeline)
     char *history = NULL;
     struct err err;
 
-    (void)snprintf(path, sizeof path, "%s/%08" PRIX32 ".history", wal_dir, timeline);
+    path_print(path, sizeof path, "%s/%08" PRIX32 ".history", wal_dir, timeline);
     return file_read_alloc(path, HISTORY_BYTES_MAX, &history, NULL, &err) == STATUS_OK ? history
                                                                                        : NULL;
 }
@@ -329,7 +330,7 @@ static bool lacks_history(const char *wal_dir, uint32_t timeline)
 {
     char path[FILES_PATH_SIZE + 24];
 
-    (void)snprintf(path, sizeof path, "%s/%08" PRIX32 ".history", wal_dir, timeline);
+    path_print(path, sizeof path, "%s/%08" PRIX32 ".history", wal_dir, timeline);
     return access(path, F_OK) == -1 && errno == ENOENT;
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/file_sys.h"
 #include "base/layout.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_layout_sys.h"
@@ -68,8 +69,7 @@ static bool find_by_debian(const struct files *files, char conf[FILES_PATH_SIZE]
         version--;
     }
     return version > files->data_dir &&
-           snprintf(conf, FILES_PATH_SIZE, LAYOUT_DEBIAN_SERVERS "/%s/postgresql.conf", version) <
-               FILES_PATH_SIZE;
+           path_print(conf, FILES_PATH_SIZE, LAYOUT_DEBIAN_SERVERS "/%s/postgresql.conf", version);
 }
 
 /* It is there, and not in the data directory of another server. */

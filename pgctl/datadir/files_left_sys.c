@@ -21,6 +21,7 @@
 #include "base/file_sys.h"
 #include "base/layout.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_left_sys.h"
@@ -87,7 +88,7 @@ static bool is_of_directory(const struct lock *lock, const struct files *files)
     struct stat ours;
     struct stat theirs;
 
-    (void)snprintf(dir, sizeof dir, "%.*s", lock->file.data_dir.length, lock->file.data_dir.start);
+    path_print(dir, sizeof dir, "%.*s", lock->file.data_dir.length, lock->file.data_dir.start);
     return stat(files->data_dir, &ours) == 0 && stat(dir, &theirs) == 0 &&
            ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino;
 }

@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
@@ -296,10 +297,11 @@ static enum status return_entry(
             "\"%s\" has WAL or a tablespace now, so what this node had there comes back with the "
             "ending " OWNED_STASH_ENDING,
             target);
-        if (snprintf(
-                target, sizeof target, "%s/%s" OWNED_STASH_ENDING, stash->files->data_dir, name) >=
-            (int)sizeof target) {
-            return ERR(err, INVALID, "path \"%s\" is too long", target);
+        if (!path_print(
+                target, sizeof target, "%s/%s" OWNED_STASH_ENDING, stash->files->data_dir, name)) {
+            return ERR(
+                err, INVALID, "path \"%s/%s" OWNED_STASH_ENDING "\" is too long",
+                stash->files->data_dir, name);
         }
     }
     if (!stash->moves) {

@@ -26,6 +26,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
@@ -459,7 +460,7 @@ void files_find_tablespace_folder(
 {
     char link[FILES_PATH_SIZE + 32];
 
-    (void)snprintf(link, sizeof link, "%s/pg_tblspc/%" PRIu32, files->data_dir, oid);
+    path_print(link, sizeof link, "%s/pg_tblspc/%" PRIu32, files->data_dir, oid);
     files_act_begin(files);
     read_link(link, folder);
     files_act_end(files);

@@ -12,7 +12,7 @@
 
 #include "base/assert.h"
 #include "base/file_sys.h"
-#include "base/text.h"
+#include "base/path.h"
 #include "pgctl/datadir/files_impl_sys.h"
 
 #define SEGMENT_DIR "pg_wal"
@@ -25,7 +25,7 @@ static enum status find_path(
 {
     char below[64];
 
-    text_print(below, sizeof below, "%s/%s%s", dir, name, suffix);
+    path_print(below, sizeof below, "%s/%s%s", dir, name, suffix);
     return files_path(path, files->data_dir, below, err);
 }
 

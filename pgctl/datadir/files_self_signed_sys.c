@@ -5,6 +5,7 @@
 
 #include "base/authority_gnutls.h"
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "conf/tls.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
@@ -21,10 +22,10 @@ static void find_path(const struct files *files, const char *name, char path[PAT
     char store_dir[FILES_PATH_SIZE];
 
     if (files->change_user) {
-        text_print(path, PATH_SIZE, "%s.%s", files->data_dir, name);
+        path_print(path, PATH_SIZE, "%s.%s", files->data_dir, name);
     } else {
         files_dir_of(files->marker_path, store_dir);
-        text_print(path, PATH_SIZE, "%s/%s", store_dir, name);
+        path_print(path, PATH_SIZE, "%s/%s", store_dir, name);
     }
 }
 
@@ -44,7 +45,7 @@ static bool has_users_certificate(const struct files *files)
 
     files_act_begin(files);
     for (size_t i = 0; i < ARRAY_SIZE(names) && !has; i++) {
-        text_print(path, sizeof path, "%s/%s", files->data_dir, names[i]);
+        path_print(path, sizeof path, "%s/%s", files->data_dir, names[i]);
         has = file_exists(path);
     }
     files_act_end(files);

@@ -18,6 +18,7 @@
 #include "base/layout.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_places_sys.h"
@@ -67,11 +68,7 @@ enum status files_sys_err(struct err *err, const char *what, const char *path)
 enum status files_path(
     char path[FILES_PATH_SIZE], const char *dir, const char *name, struct err *err)
 {
-    struct text text;
-
-    text_init(&text, path, FILES_PATH_SIZE);
-    text_addf(&text, "%s/%s", dir, name);
-    if (text_overflowed(&text)) {
+    if (!path_print(path, FILES_PATH_SIZE, "%s/%s", dir, name)) {
         return ERR(err, INVALID, "path \"%s/%s\" is too long", dir, name);
     }
     return STATUS_OK;

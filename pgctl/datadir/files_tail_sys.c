@@ -15,6 +15,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_tail_sys.h"
@@ -276,7 +277,7 @@ static enum status copy_partial(
     if (status == STATUS_OK) {
         status = files_copy(other, made, err);
     }
-    (void)snprintf(
+    path_print(
         other, sizeof other, "%s/pg_wal/archive_status%s.done", files->data_dir,
         strrchr(path, '/'));
     if (status == STATUS_OK) {

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sendfile.h>
@@ -14,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 
@@ -54,7 +54,7 @@ enum status files_path_beside(
     char real[FILES_PATH_SIZE];
 
     files_resolve(dir, real);
-    return snprintf(path, FILES_PATH_SIZE, "%s%s", real, ending) < FILES_PATH_SIZE
+    return path_print(path, FILES_PATH_SIZE, "%s%s", real, ending)
                ? STATUS_OK
                : ERR(err, INVALID, "path \"%s%s\" is too long", real, ending);
 }
@@ -201,8 +201,7 @@ enum status files_copy_tree(
         }
         if (is_cancelled != NULL && atomic_load(is_cancelled)) {
             status = ERR(err, REFUSED, "the copy of \"%s\" was cancelled", from);
-        } else if (
-            snprintf(path, sizeof path, "%s%s", to, &entry->fts_path[strlen(from)]) >= PATH_MAX) {
+        } else if (!path_print(path, sizeof path, "%s%s", to, &entry->fts_path[strlen(from)])) {
             status = ERR(err, INVALID, "a path in \"%s\" is too long", from);
         } else {
             status = copy_entry(entry, path, err);

@@ -27,6 +27,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
@@ -75,7 +76,7 @@ static bool is_mount_point(const char *dir)
     struct stat above;
     struct stat info;
 
-    (void)snprintf(parent, sizeof parent, "%s/..", dir);
+    path_print(parent, sizeof parent, "%s/..", dir);
     return stat(dir, &info) == 0 && stat(parent, &above) == 0 &&
            (info.st_dev != above.st_dev ||
             (!files_share_mount(dir, parent) && covers_another(dir, parent, info.st_ino)));

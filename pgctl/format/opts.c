@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/path.h"
 #include "base/text.h"
 
 struct command_line {
@@ -65,9 +66,7 @@ bool opts_find_config(const char *text, char *path, char *dir, size_t size)
         }
     }
     if (path[0] == '\0' && dir[0] != '\0') {
-        const int length = snprintf(path, size, "%s/postgresql.conf", dir);
-
-        return length > 0 && (size_t)length < size && path[0] == '/';
+        return path_print(path, size, "%s/postgresql.conf", dir) && path[0] == '/';
     }
     return path[0] == '/';
 }

@@ -21,6 +21,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "pgctl/format/wal.h"
 
@@ -548,10 +549,9 @@ bool proc_find_socket_owner(const char *dir, unsigned port, struct proc_user *us
 {
     char path[256];
     struct stat info;
-    const int length = snprintf(path, sizeof path, "%s/.s.PGSQL.%u", dir, port);
+    const bool fits = path_print(path, sizeof path, "%s/.s.PGSQL.%u", dir, port);
 
-    if (geteuid() != 0 || dir[0] != '/' || length >= (int)sizeof path || stat(path, &info) != 0 ||
-        info.st_uid == 0) {
+    if (geteuid() != 0 || dir[0] != '/' || !fits || stat(path, &info) != 0 || info.st_uid == 0) {
         return false;
     }
     *user = (struct proc_user){
@@ -841,7 +841,7 @@ static bool shares_place(pid_t pid, const char *dir, const struct stat *theirs)
     if (stat(path, &other) != 0) {
         return false;
     }
-    (void)snprintf(path, sizeof path, "%.*s/", length, dir);
+    path_print(path, sizeof path, "%.*s/", length, dir);
     return stat(path, &own) == 0 && is_same(&own, &other) && theirs->st_dev == own.st_dev;
 }
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/layout.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "conf/method.h"
 #include "pgctl/version.h"
@@ -28,9 +29,8 @@ bool programs_are_in(const char *dir, const char *postgres)
 {
     char path[PATH_SIZE];
     struct stat info;
-    const int length = snprintf(path, sizeof path, "%s/%s", dir, postgres);
 
-    return length > 0 && (size_t)length < sizeof path && stat(path, &info) == 0 &&
+    return path_print(path, sizeof path, "%s/%s", dir, postgres) && stat(path, &info) == 0 &&
            S_ISREG(info.st_mode) && access(path, X_OK) == 0;
 }
 
@@ -236,7 +236,7 @@ static bool has_database(const struct conf *conf)
 {
     char path[PATH_SIZE];
 
-    (void)snprintf(
+    path_print(
         path, sizeof path, "%s/PG_VERSION",
         conf->postgresql.data_dir == NULL ? "" : conf->postgresql.data_dir);
     return access(path, F_OK) == 0;

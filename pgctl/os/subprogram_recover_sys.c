@@ -7,12 +7,12 @@
  */
 #include <limits.h>
 #include <signal.h>
-#include <stdio.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/file_sys.h"
+#include "base/path.h"
 #include "pgctl/os/subprogram_sys.h"
 #include "pgfiles/postmaster_pid.h"
 
@@ -88,7 +88,7 @@ int subprogram_recover(const char *data_dir, char *const server[])
     sigset_t signals;
     pid_t child;
 
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", data_dir);
+    path_print(path, sizeof path, "%s/postmaster.pid", data_dir);
     stale = read_server(path);
     /* These fail only for wrong arguments. */
     (void)sigemptyset(&signals);

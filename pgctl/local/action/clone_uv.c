@@ -28,6 +28,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "base/words.h"
@@ -220,7 +221,7 @@ static bool gets_sources_hba(const struct files *files)
 {
     char path[FILES_PATH_SIZE + 16];
 
-    text_print(path, sizeof path, "%s/pg_hba.conf", files->config_dir);
+    path_print(path, sizeof path, "%s/pg_hba.conf", files->config_dir);
     return text_equal(files->config_dir, files->data_dir) || !file_exists(path);
 }
 
@@ -1145,10 +1146,10 @@ static void accept_source(struct local *local, const struct sql_result *result, 
 
             text_copy_cut(lack->place.source, sizeof lack->place.source, sql_cell(result, i, 1));
             map_location(local, &lack->place);
-            text_print(
+            path_print(
                 lack->dirs[0], sizeof lack->dirs[0], "%s/pg_tblspc/%s/%s", local->files.data_dir,
                 sql_cell(result, i, 3), dir);
-            text_print(lack->dirs[1], sizeof lack->dirs[1], "%s/%s", lack->place.target, dir);
+            path_print(lack->dirs[1], sizeof lack->dirs[1], "%s/%s", lack->place.target, dir);
         }
     }
     job =

@@ -19,6 +19,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_archive_sys.h"
@@ -325,7 +326,7 @@ static enum status work_archive(struct job *job, struct err *err)
         log_warning("a replica that was away may have to be cloned: %s", err->text);
     }
     status = files_archive_skipped(&job->files, args->timelines.own, &args->is_refused, err);
-    (void)snprintf(
+    path_print(
         ready, sizeof ready, "%s/pg_wal/archive_status/%08" PRIX32 ".history.ready",
         job->files.data_dir, args->timelines.own - 1);
     args->has_skipped = file_exists(ready);

@@ -17,6 +17,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "base/words.h"
@@ -118,10 +119,10 @@ static enum status set_paths(struct local *local, struct err *err)
     text_init(&high_water, files->high_water_path, sizeof files->high_water_path);
     text_addf(&high_water, "%s/high-water", or_default(local->conf->raft.data_dir, "."));
     /* These fit if the others do, whose names are not shorter. */
-    (void)snprintf(
+    path_print(
         files->unarchived_path, sizeof files->unarchived_path, "%s/unarchived",
         or_default(local->conf->raft.data_dir, "."));
-    (void)snprintf(
+    path_print(
         files->spare_lost_dir, sizeof files->spare_lost_dir, "%s/lost",
         or_default(local->conf->raft.data_dir, "."));
     if (pg->pgpass != NULL && pg->pgpass[0] == '/' && !is_users_passfile(pg)) {
@@ -953,7 +954,7 @@ void local_conf_include(
 
     add_self_signed(local, candidate != NULL ? &candidate->dynamic : &local->dynamic, out);
     if (custom != NULL) {
-        (void)snprintf(
+        path_print(
             path, sizeof path, "%s%s%s", custom[0] == '/' ? "" : local->files.config_dir,
             custom[0] == '/' ? "" : "/", custom);
         conf_line_add_include(out, path);

@@ -5,6 +5,7 @@
 
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/time.h"
 #include "findings/alter_system.h"
 #include "pgctl/datadir/hba_edits_sys.h"
@@ -140,7 +141,7 @@ static enum status work_look(struct job *job, struct err *err)
     char path[FILES_PATH_SIZE + 32];
     struct stat info;
 
-    text_print(path, sizeof path, "%s/postgresql.auto.conf", job->files.data_dir);
+    path_print(path, sizeof path, "%s/postgresql.auto.conf", job->files.data_dir);
     if (stat(path, &info) == 0) {
         args->changed_ns = (int64_t)info.st_ctim.tv_sec * 1000000000 + info.st_ctim.tv_nsec;
     }

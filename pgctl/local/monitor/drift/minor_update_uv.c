@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/log.h"
+#include "base/path.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
@@ -149,7 +150,7 @@ static enum status work_look(struct job *job, struct err *err)
     char path[32];
 
     (void)err;
-    text_print(path, sizeof path, "/proc/%d/exe", args->server_pid);
+    path_print(path, sizeof path, "/proc/%d/exe", args->server_pid);
     if (stat(args->program, &program) == 0 &&
         (stat(path, &running) != 0 || running.st_ino != program.st_ino ||
          running.st_dev != program.st_dev)) {
