@@ -16,6 +16,7 @@
 #include "conf/pgparams.h"
 #include "conf/value.h"
 #include "findings/alter_system.h"
+#include "pgctl/sql/sql_pq.h"
 
 #define HBA      "pg_hba"
 #define SQL_SIZE 512
@@ -207,7 +208,7 @@ static int ask_value(
     if (text_equal(take->name, "wal_keep_size")) { /* The daemon always writes it in MB. */
         column = "pg_size_bytes(regexp_replace(setting, '(?<=[0-9])$', 'MB')) / 1048576 || 'MB'";
     }
-    text_print(
+    sql_print(
         sql, sizeof sql,
         "SELECT %s FROM pg_file_settings WHERE lower(name) = '%s'"
         " AND sourcefile %s '%%/postgresql.auto.conf' ORDER BY seqno DESC LIMIT 1",
@@ -290,7 +291,7 @@ static int reset(const struct take *take, const struct node *member, const char 
     const char *unused;
     char sql[SQL_SIZE];
 
-    text_print(sql, sizeof sql, "ALTER SYSTEM RESET \"%s\"", take->name);
+    sql_print(sql, sizeof sql, "ALTER SYSTEM RESET \"%s\"", take->name);
     if (await_value(take, member, wanted) != CTL_OK ||
         ask(take->ctl, member, sql, &unused) != CTL_OK ||
         ask(take->ctl, member, "SELECT pg_reload_conf()", &unused) != CTL_OK) {

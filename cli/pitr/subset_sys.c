@@ -8,6 +8,7 @@
 #include "base/number.h"
 #include "cli/pitr/contents_sys.h"
 #include "cli/pitr/links_sys.h"
+#include "pgctl/sql/sql_pq.h"
 
 #define MB          UINT64_C(1000000)
 #define SPARE_BYTES (400 * MB) /* As in the plan of each restore. */
@@ -137,7 +138,7 @@ static enum status close_others(struct query *query, uint32_t oid, struct err *e
 {
     char sql[256];
 
-    (void)snprintf(
+    sql_print(
         sql, sizeof sql,
         "UPDATE pg_database SET datallowconn = false, datconnlimit = -2"
         " WHERE oid >= %d AND oid <> %" PRIu32 " AND datname NOT IN ('postgres', 'template1')",

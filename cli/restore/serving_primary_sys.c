@@ -13,6 +13,7 @@
 #include "cli/member.h"
 #include "cli/restore/directory_sets_sys.h"
 #include "pgctl/sql/session.h"
+#include "pgctl/sql/sql_pq.h"
 
 #define NOTE_SIZE  64
 #define POLL_MS    25
@@ -234,7 +235,7 @@ static enum status await_archive(struct query *query, struct err *err)
     uint64_t waiting = UINT64_MAX;
     char sql[256];
 
-    (void)snprintf(
+    sql_print(
         sql, sizeof sql,
         "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name ~ '^.{24}.ready$' AND"
         " left(name, 24) COLLATE \"C\" <= '%.24s'",

@@ -281,7 +281,7 @@ static enum status find_parts(
 {
     char sql[SQL_SIZE];
 
-    (void)snprintf(
+    sql_print(
         sql, sizeof sql,
         PARTS "SELECT parts.oid, d.oid FROM parts, pg_database d"
               " WHERE datname = current_database() ORDER BY 1",
@@ -306,7 +306,7 @@ static enum status find_files(
 {
     char sql[SQL_SIZE];
 
-    (void)snprintf(
+    sql_print(
         sql, sizeof sql,
         PARTS "SELECT relfilenode, CASE WHEN relfilenode IN"
               " (SELECT relfilenode FROM pg_class GROUP BY 1 HAVING count(*) > 1)"

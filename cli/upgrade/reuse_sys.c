@@ -21,6 +21,7 @@
 #include "base/text.h"
 #include "cli/kit/run_sys.h"
 #include "cli/upgrade/dirs_sys.h"
+#include "pgctl/sql/sql_pq.h"
 #include "pgfiles/controldata.h"
 
 #define OLD_CONTROL "old"
@@ -268,7 +269,7 @@ static enum status read_piece(
     const char *digits;
     enum status status;
 
-    (void)snprintf(
+    sql_print(
         sql, sizeof sql,
         "SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file(pg_catalog.concat("
         "pg_catalog.current_setting('data_directory'), '.rest/%s'), %" PRIu64 ", %d), 'hex')",

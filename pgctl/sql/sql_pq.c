@@ -595,3 +595,15 @@ void sql_add_identifier(struct text *text, const char *string)
 {
     add_quoted(text, string, '"');
 }
+
+void sql_print(char *sql, size_t size, const char *format, ...)
+{
+    struct text text;
+    va_list args;
+
+    text_init(&text, sql, size);
+    va_start(args, format);
+    text_addv(&text, format, args);
+    va_end(args);
+    ASSERT(!text_overflowed(&text));
+}

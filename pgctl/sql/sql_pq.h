@@ -150,4 +150,10 @@ MUST_CHECK bool sql_pq_add_password(
 void sql_add_literal(struct text *text, const char *string);
 void sql_add_identifier(struct text *text, const char *string);
 
+/*
+ * Formats a statement whose arguments have a known greatest length, and asserts that it fits: a
+ * shortened statement may be valid and mean something else. Build any other one in a struct text.
+ */
+PRINTF(3, 4) void sql_print(char *sql, size_t size, const char *format, ...);
+
 #endif

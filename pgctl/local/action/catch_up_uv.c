@@ -14,8 +14,6 @@
  */
 #include "pgctl/local/action/catch_up_uv.h"
 
-#include <stdio.h>
-
 #include "base/amount.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -143,7 +141,7 @@ static void commit(struct local *local, uint64_t bytes)
 
     local->catch_up->commit_lsn = local->catch_up->arrived_ms = 0;
     local->catch_up->commit_ms = clock_boot_ms();
-    (void)snprintf(
+    sql_print(
         sql, sizeof sql, SESSION_COMMIT_MESSAGE("repeat(' ', %" PRIu64 ")") "; " ASK_PLACES, bytes);
     step_sql(local, local->work, sql, COMMIT_MS, on_places);
 }

@@ -177,7 +177,7 @@ static void emit_marker(struct local *local, bool commits, sql_next *next)
 {
     char query[320];
 
-    (void)snprintf(
+    sql_print(
         query, sizeof query,
         commits ? NO_STATEMENT_TIMEOUT SESSION_COMMIT_MESSAGE("'epoch=%" PRIu64 "'")
                 : NO_STATEMENT_TIMEOUT
@@ -297,7 +297,7 @@ void action_write_marker(struct local *local)
         release_writes(local);
         return;
     }
-    (void)snprintf(
+    sql_print(
         query, sizeof query,
         NO_STATEMENT_TIMEOUT "SELECT pg_catalog.count(*) FROM (SELECT " SESSION_WRITE_WAL(
             "gap") ", pg_catalog.pg_switch_wal()"

@@ -312,7 +312,7 @@ static void compare_timelines(struct local *local)
     } else if (own_timeline(local) == 1 || source_timeline == 1) {
         step_next(local);
     } else {
-        (void)snprintf(
+        sql_print(
             query, sizeof query,
             "SELECT pg_catalog.encode("
             "pg_catalog.pg_read_binary_file('pg_wal/%08" PRIX32 ".history'), 'escape')",

@@ -13,7 +13,6 @@
 
 #include <inttypes.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -785,7 +784,7 @@ static void look_at_standby(struct local *local)
     char sql[sizeof ask_files + sizeof " LIMIT 1"];
 
     if (local->facts.sql_ok && local->watch_up) {
-        (void)snprintf(sql, sizeof sql, "%s LIMIT 1", ask_files);
+        sql_print(sql, sizeof sql, "%s LIMIT 1", ask_files);
         step_sql(local, local->watch, sql, LOCAL_QUERY_MS, on_files);
     } else {
         check_restart(local, after_trial);

@@ -1,7 +1,6 @@
 /*
  * One logical slot of a round, on the primary or on a standby; see logical_uv.c.
  */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -327,11 +326,11 @@ static bool move(struct local *local, const struct logical_slot *slot)
     char lsn[PG_LSN_TEXT_SIZE];
 
     pg_lsn_print(target, lsn);
-    (void)snprintf(
+    sql_print(
         advance, sizeof advance, "SELECT pg_catalog.pg_replication_slot_advance('%s', '%s');",
         slot->name, lsn);
     /* The first time may bring its catalogue only a part of the way. */
-    (void)snprintf(
+    sql_print(
         statement, sizeof statement,
         "SET log_min_messages = fatal; %s%s"
         " SELECT catalog_xmin FROM pg_catalog.pg_get_replication_slots()"

@@ -3,7 +3,6 @@
  */
 #include "pgctl/local/monitor/backup/backup_uv.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -159,7 +158,7 @@ static void ask_server(struct local *local)
         forget_answer(backup);
     }
     if (backup->asked_ms == 0 || time_since(clock_boot_ms(), backup->asked_ms) >= ASK_MS) {
-        (void)snprintf(query, sizeof query, QUERY, (unsigned)backup->timeline);
+        sql_print(query, sizeof query, QUERY, (unsigned)backup->timeline);
         backup->asked_ms = watch_ask(local, query, on_answer) ? clock_boot_ms() : 0;
     }
 }

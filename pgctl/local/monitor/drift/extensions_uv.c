@@ -10,7 +10,6 @@
 #include "pgctl/local/monitor/drift/extensions_uv.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/clock_sys.h"
@@ -153,7 +152,7 @@ static void ask_for_database(struct local *local)
 {
     char query[256];
 
-    (void)snprintf(
+    sql_print(
         query, sizeof query,
         "SET LOCAL lock_timeout = '100ms'; SELECT oid, datname FROM pg_database WHERE datallowconn"
         " AND NOT datistemplate AND datconnlimit <> -2 AND oid > '%" PRIu32

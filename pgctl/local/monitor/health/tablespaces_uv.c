@@ -268,7 +268,7 @@ static void ask_for_database(struct local *local)
 {
     char query[256];
 
-    (void)snprintf(
+    sql_print(
         query, sizeof query,
         "SET LOCAL lock_timeout = '100ms'; SELECT oid, datname FROM pg_database WHERE (datallowconn"
         " OR datname <> 'template0') AND datconnlimit <> -2 AND oid > '%" PRIu32

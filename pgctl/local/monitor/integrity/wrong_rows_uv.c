@@ -169,7 +169,7 @@ void doubt_watch_databases(struct local *local)
     if (local->record.doubt_oid == 0) {
         return;
     }
-    text_print(
+    sql_print(
         query, sizeof query,
         "SET LOCAL lock_timeout = '100ms'; SELECT datname FROM pg_catalog.pg_database"
         " WHERE oid OPERATOR(pg_catalog.>=) '%" PRIu64 "' ORDER BY oid LIMIT 1",

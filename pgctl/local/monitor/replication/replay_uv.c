@@ -14,7 +14,6 @@
 #include "pgctl/local/monitor/replication/replay_uv.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "base/clock_sys.h"
 #include "base/log.h"
@@ -318,7 +317,7 @@ void replay_watch(struct local *local)
     if (time_since(now_ms, replay->since_ms) < PATIENCE_MS) {
         return;
     }
-    (void)snprintf(
+    sql_print(
         query, sizeof query,
         "SELECT pid FROM pg_catalog.pg_stat_get_activity(NULL) WHERE " MAY_HOLD_UP
         " AND (wait_event OPERATOR(pg_catalog.=) 'ClientWrite' OR %s)"

@@ -130,7 +130,7 @@ static void visit(struct local *local)
     char query[256];
     struct err err;
 
-    text_print(
+    sql_print(
         query, sizeof query,
         "SELECT subname FROM pg_subscription WHERE oid = '%" PRIu32 "' AND " IS_OFF,
         subscriptions->oid);
@@ -178,7 +178,7 @@ void subscriptions_watch(struct local *local)
         problem_is_accepted(local, FINDING_SOME_COMMITS_ASYNC, "")) {
         return;
     }
-    text_print(
+    sql_print(
         query, sizeof query,
         "SET LOCAL lock_timeout = '100ms'; SELECT s.oid, datname FROM pg_subscription s"
         " JOIN pg_database d ON d.oid = subdbid WHERE s.oid > '%" PRIu32 "' AND " IS_OFF

@@ -111,6 +111,6 @@ void unconfirmed_watch(struct local *local)
     if (seen->answers > 0) {
         (void)snprintf(first, sizeof first, "%" PRIu64, seen->first_xid);
     }
-    (void)snprintf(query, sizeof query, question, first, local->sync.wanted);
+    sql_print(query, sizeof query, question, first, local->sync.wanted);
     (void)watch_ask(local, query, on_answer);
 }
