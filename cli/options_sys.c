@@ -1,15 +1,12 @@
 #include "cli/options_sys.h"
 
 #include <getopt.h>
-#include <stdint.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/attr.h"
 #include "base/name.h"
 #include "base/text.h"
-#include "cli/options_released.h"
 
 #define SPECS_MAX  40
 #define NAMES_SIZE 64
@@ -120,63 +117,10 @@ static bool store(const struct options_spec *spec)
     return true;
 }
 
-/* The option that `typed` means, or NULL. Its whole name wins, and then the earliest option that
- * begins with it. `typed` is without dashes, and may have "=VALUE" at its end. */
-static const struct option *find_meant(
-    const char *command, const struct option longs[], const char *typed)
-{
-    const size_t length = strcspn(typed, "=");
-    const struct option *meant = NULL;
-    size_t earliest = SIZE_MAX;
-
-    for (const struct option *at = longs; at->name != NULL && length > 0; at++) {
-        size_t rank;
-
-        if (strncmp(at->name, typed, length) != 0) {
-            continue;
-        }
-        if (at->name[length] == '\0') {
-            return at;
-        }
-        rank = options_rank(command, at->name);
-        if (rank <= earliest) {
-            meant = rank < earliest ? at : NULL;
-            earliest = rank;
-        }
-    }
-    return meant;
-}
-
-/* The long option that getopt_long() takes next, without its dashes. NULL: none comes next. */
-static const char *next_long(int argc, char *const argv[])
-{
-    for (int i = optind == 0 ? 1 : optind; i < argc; i++) {
-        if (argv[i][0] == '-' && argv[i][1] != '\0') {
-            return argv[i][1] == '-' ? &argv[i][2] : NULL;
-        }
-    }
-    return NULL;
-}
-
-/* getopt_long() would call a prefix of two options ambiguous, so it gets only the one that is
- * meant. If none is, it gets all of them, and explains the mistake. */
-static int next_code(
-    const char *command, int argc, char **argv, const char *letters, const struct option longs[])
-{
-    const char *typed = next_long(argc, argv);
-    const struct option *meant = typed != NULL ? find_meant(command, longs, typed) : NULL;
-
-    if (meant != NULL) {
-        return getopt_long(argc, argv, letters, (const struct option[]){*meant, {0}}, NULL);
-    }
-    return getopt_long(argc, argv, letters, longs, NULL);
-}
-
 enum options_result options_parse(
     int argc, char **argv, const struct options_spec specs[], size_t count, bool stop_early,
     int *first)
 {
-    const char *command = stop_early ? "" : argv[0];
     struct option longs[SPECS_MAX + 2] = {{0}};
     char letters[2 * SPECS_MAX + 2];
     struct text text;
@@ -199,12 +143,12 @@ enum options_result options_parse(
     ASSERT(!text_overflowed(&text));
 
     optind = 0; /* Starts anew: the program's own options were parsed before a command's. */
-    while ((code = next_code(command, argc, argv, letters, longs)) != -1) {
+    while ((code = getopt_long(argc, argv, letters, longs, NULL)) != -1) {
         const struct options_spec *spec;
 
         if (code == '?') {
             if (!stop_early) {
-                explain_unknown(command, argv[optind - 1]);
+                explain_unknown(argv[0], argv[optind - 1]);
             }
             return OPTIONS_WRONG;
         }

@@ -1,9 +1,8 @@
 /*
  * cli/options_sys.h - parses the options of a command. A table says where each value goes.
  *
- * getopt_long() does the work. So users may shorten long names and mix options with arguments, and
- * "--" ends the options. A prefix of several names means the one that was released first (see
- * options_released.h), so a new option takes no prefix from an old one.
+ * getopt_long() does the work. So users may shorten a long name to a unique prefix and mix options
+ * with arguments, and "--" ends the options.
  */
 #ifndef PGBATON_CLI_OPTIONS_SYS_H
 #define PGBATON_CLI_OPTIONS_SYS_H

@@ -237,7 +237,6 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE(
             "stanza", 0, &stanza, "NAME",
             "enable, list, test: its name; default that of the cluster"),
-        OPTION_VALUE("s", 0, &stanza, "NAME", NULL), /* Scripts may have this abbreviation. */
         OPTION_VALUE(
             "repository", 0, &directory, "DIR",
             "list, test, with --stanza: where it is; needs no node"),

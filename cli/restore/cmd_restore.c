@@ -571,9 +571,6 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG("undo", 0, &request.undo, "go back to the data from before the last restore"),
         OPTION_FLAG("done", 0, &request.done, "remove the data that restores have kept"),
         OPTION_FLAG("force", 0, &request.force, "do not ask whether this is meant"),
-        /* These abbreviations are older than --database and --since. */
-        OPTION_FLAG("d", 0, &request.done, NULL),
-        OPTION_VALUE("s", 0, &request.stanza, "NAME", NULL),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 

@@ -116,7 +116,7 @@ def test_a_dropped_partitioned_table_comes_back_by_the_manual(lab, node):
     remove_copy(node)
 
 
-def test_wrong_options_are_named_and_old_abbreviations_stay(node):
+def test_wrong_options_are_named(node):
     into = ("--to", "latest", "--into", COPY)
     for words, error in [
         (("--list-drops",), "--list-drops and --since together"),
@@ -126,8 +126,9 @@ def test_wrong_options_are_named_and_old_abbreviations_stay(node):
         (("--to", "latest", "--database", "shop"), "only for a copy"),
         ((*into, "--database", ""), "1 to 63 bytes"),
         ((*into, "--database", "shop", "--database", "other"), "give one database"),
-        ((*into, "--s", "a/b"), "--stanza:"),
-        (("--d",), "no restore has kept data"),
+        ((*into, "--st", "a/b"), "--stanza:"),
+        (("--d",), "is ambiguous"),
+        (("--do",), "no restore has kept data"),
     ]:
         assert error in restore(node, *words, status=1)
 

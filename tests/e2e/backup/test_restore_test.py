@@ -132,7 +132,7 @@ def test_bad_input_is_refused_and_is_no_result(lab):
         (("--scratch", lab.tester.data / "base"), "which the cluster uses"),
         (("--scratch", lab.repository.path), "must not lie in the repository"),
         (("--timeline", "0"), "a number from 1"),
-        (("--s", "other"), "no result, because there is no backup yet"),
+        (("--stanza", "other"), "no result, because there is no backup yet"),
     ]:
         assert error in rehearse(lab, *words)
     assert not (lab.tester.raft / "backup-test.json").exists()
