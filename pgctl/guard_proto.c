@@ -463,14 +463,11 @@ uint32_t guard_watchdog_timeout_s(uint64_t ttl_ms, int64_t margin_ms)
 }
 
 void guard_start_set_user(
-    struct guard_start *start, uint32_t uid, uint32_t gid, const uint32_t groups[], uint32_t count,
-    bool is_old)
+    struct guard_start *start, uint32_t uid, uint32_t gid, const uint32_t groups[], uint32_t count)
 {
-    const uint32_t most = is_old ? GUARD_OLD_GROUPS : GUARD_GROUPS_MAX;
-
     start->change_user = true;
     start->uid = uid;
     start->gid = gid;
-    start->group_count = count < most ? count : most;
+    start->group_count = count < GUARD_GROUPS_MAX ? count : GUARD_GROUPS_MAX;
     memcpy(start->groups, groups, start->group_count * sizeof groups[0]);
 }

@@ -22,7 +22,6 @@
 
 #define GUARD_VERSION      1
 #define GUARD_GROUPS_MAX   64
-#define GUARD_OLD_GROUPS   16    /* A guard that knows no LIMIT refuses a START with more groups. */
 #define GUARD_STRINGS_MAX  12288 /* The program, paths, arguments and environment of a start. */
 #define GUARD_ARGS_MAX     128
 #define GUARD_ENV_MAX      64
@@ -206,13 +205,9 @@ struct guard_watchdog {
     char device[GUARD_PATH_MAX];
 };
 
-/*
- * PostgreSQL will run as this user. A guard keeps running while its daemon is upgraded. So `is_old`
- * says that the guard is older than LIMIT. It gets only the first GUARD_OLD_GROUPS of the groups.
- */
+/* PostgreSQL will run as this user, with at most GUARD_GROUPS_MAX of the groups. */
 void guard_start_set_user(
-    struct guard_start *start, uint32_t uid, uint32_t gid, const uint32_t groups[], uint32_t count,
-    bool is_old);
+    struct guard_start *start, uint32_t uid, uint32_t gid, const uint32_t groups[], uint32_t count);
 
 /*
  * The time-out of the watchdog: `margin_ms` before `ttl_ms` ends, or half of it if the margin is

@@ -68,7 +68,6 @@ static void on_up(void *owner)
     struct local *local = owner;
 
     local->facts.guard_ok = true;
-    local->guard_is_old = false;
     local->guard_link->spawns = 0;
     local->adopt_tried = false;
     local->adopt_request = 0;
@@ -121,10 +120,6 @@ static void on_answer(
     }
     if (type == GUARD_HOLD || type == GUARD_THAW) {
         return; /* The guard logs a refusal, and its status says what became of the server. */
-    }
-    if (refused != NULL && refused->refusal == GUARD_REFUSAL_UNKNOWN) {
-        local->guard_is_old = true; /* It has the old protection until it ends. */
-        return;
     }
     if (refused != NULL) {
         log_warning("the guard refused \"%s\": %s", guard_type_name(type), refused->text);

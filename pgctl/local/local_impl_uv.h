@@ -149,7 +149,6 @@ struct local {
     /* Guard. */
     struct guard_client guard;
     uint64_t lease_ms;      /* The longest lease; 0: not known yet. */
-    bool guard_is_old;      /* It was started by an older version of the daemon. */
     bool adopt_tried;       /* We have looked for a server that the guard did not start. */
     uint32_t adopt_request; /* Until its answer comes, a status without a server means nothing. */
     struct guard_status status;

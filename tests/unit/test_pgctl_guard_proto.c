@@ -375,18 +375,12 @@ static void test_an_old_guard_gets_no_more_groups_than_it_takes(void **state)
 {
     static const struct {
         uint32_t count;
-        bool is_old;
         uint32_t want;
     } cases[] = {
-        {0,  false, 0 },
-        {16, false, 16},
-        {17, false, 17},
-        {64, false, 64},
-        {65, false, 64},
-        {0,  true,  0 },
-        {16, true,  16},
-        {17, true,  16},
-        {64, true,  16},
+        {0,  0 },
+        {17, 17},
+        {64, 64},
+        {65, 64},
     };
     uint32_t groups[GUARD_GROUPS_MAX + 1];
 
@@ -397,7 +391,7 @@ static void test_an_old_guard_gets_no_more_groups_than_it_takes(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         out = (struct guard_message){.type = GUARD_START};
         make_start(&out.start);
-        guard_start_set_user(&out.start, 7, 8, groups, cases[i].count, cases[i].is_old);
+        guard_start_set_user(&out.start, 7, 8, groups, cases[i].count);
         send_through();
         assert_true(in.start.change_user && in.start.uid == 7 && in.start.gid == 8);
         assert_int_equal(in.start.group_count, cases[i].want);

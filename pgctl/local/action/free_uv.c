@@ -23,10 +23,8 @@
 
 static void end_refused(struct local *local, const struct guard_refused *refused)
 {
-    /* An older guard does not know the request, and never drops its deadline. */
-    const bool stays_ours = refused->refusal == GUARD_REFUSAL_FREED ||
-                            refused->refusal == GUARD_REFUSAL_ENDED_BEFORE ||
-                            refused->refusal == GUARD_REFUSAL_UNKNOWN;
+    const bool stays_ours =
+        refused->refusal == GUARD_REFUSAL_FREED || refused->refusal == GUARD_REFUSAL_ENDED_BEFORE;
 
     local_finish(
         local, stays_ours ? PG_RESULT_REFUSED : PG_RESULT_FAILED, (struct pg_position){0},
@@ -114,7 +112,7 @@ static void after_forget(struct local *local, struct job *job)
 
 static void on_taken_back(struct local *local, const struct guard_refused *refused)
 {
-    if (refused != NULL && refused->refusal != GUARD_REFUSAL_UNKNOWN) {
+    if (refused != NULL) {
         end_refused(local, refused);
         return;
     }

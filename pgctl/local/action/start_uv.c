@@ -317,8 +317,7 @@ static bool fill_start(
     if (local->files.change_user) {
         const struct proc_user *user = &local->files.user;
 
-        guard_start_set_user(
-            start, user->uid, user->gid, user->groups, user->group_count, local->guard_is_old);
+        guard_start_set_user(start, user->uid, user->gid, user->groups, user->group_count);
     }
     text_copy_cut(log, sizeof log, inlet);
     if (local->action.observed && files_observed_path(&local->files, log, &err) != STATUS_OK) {

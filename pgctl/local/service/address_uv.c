@@ -144,7 +144,7 @@ void address_begin(struct local *local)
 void address_answered(struct local *local, const struct guard_refused *refused)
 {
     if (local->conf->vip == NULL) {
-        return; /* An older guard does not know the request, and has no addresses. */
+        return;
     }
     note_here(local, refused == NULL && local->addresses->told != 0 ? local->addresses->asked : "");
     local->addresses->done = refused == NULL && !local->addresses->missing;
