@@ -18,7 +18,6 @@
 #include "pgctl/local/monitor/drift/members_uv.h"
 #include "pgctl/local/monitor/drift/minor_update_uv.h"
 #include "pgctl/local/monitor/drift/patroni_dynamic_uv.h"
-#include "pgctl/local/monitor/drift/rights_uv.h"
 #include "pgctl/local/monitor/drift/signal_files_uv.h"
 #include "pgctl/local/monitor/drift/sort_order_uv.h"
 #include "pgctl/local/monitor/health/clients_uv.h"
@@ -113,8 +112,6 @@ static const struct monitor table[] = {
     {.run = extensions_watch, .forget = extensions_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = sort_order_watch, .forget = sort_order_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = tablespaces_watch, .forget = tablespaces_forget, .waits = IN_HASTE | BUSY | LOCKED},
-    {.run = rights_watch, .forget = rights_forget, .waits = IN_HASTE | BUSY | LOCKED,
-     .every_ms = RIGHTS_EVERY_MS},
     {.run = checkpoint_after_promotion},
     {.run = checkpoint_watch, .forget = checkpoint_forget},
     {.run = promote_archive_skipped, .waits = BUSY},
