@@ -1,6 +1,6 @@
 #include "cli/events.h"
 
-/* An older version takes a path that it does not know for a health check. */
+/* Patroni takes a path that it does not know for a health check. */
 enum status events_get(struct ctl *ctl, struct node **root, struct err *err)
 {
     for (uint32_t i = 0; i < ctl->nodes.count; i++) {
@@ -10,7 +10,5 @@ enum status events_get(struct ctl *ctl, struct node **root, struct err *err)
         }
     }
     *root = NULL;
-    return ERR(
-        err, NOT_FOUND,
-        "no node that answers keeps events: install this version on the nodes, or use `history`");
+    return ERR(err, NOT_FOUND, "no node that answers keeps events; use `history`");
 }

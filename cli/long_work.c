@@ -42,10 +42,10 @@ static void add_running(const struct node *member, struct text *out)
 static void add_doubt(const struct node *member, struct text *out)
 {
     text_addf(
-        out, "it is not known whether an index build or a migration runs on %s, because %s",
-        member_field(member, "name"),
-        tree_child(member, "long_work") == NULL ? "pgbaton before 0.7.0 does not tell that"
-                                                : "its daemon has no recent look at the sessions");
+        out,
+        "it is not known whether an index build or a migration runs on %s, because its daemon has "
+        "no recent look at the sessions",
+        member_field(member, "name"));
 }
 
 void long_work_warn(const struct node *member, bool tells_doubt)
@@ -72,17 +72,10 @@ void long_work_warn(const struct node *member, bool tells_doubt)
 
 static enum long_work_answer judge(const struct node *member, struct text *why)
 {
-    const char *name = member_field(member, "name");
-    const struct node *work;
+    const struct node *work = tree_child(member, "long_work");
 
     if (!member_has_role(member, "primary")) {
         return LONG_WORK_NONE;
-    }
-    work = tree_child(member, "long_work");
-    if (work == NULL) {
-        add_doubt(member, why);
-        text_addf(why, "; upgrade %s, or look at pg_stat_activity and leave out --defer", name);
-        return LONG_WORK_UNTOLD;
     }
     if (!member_flag(work, "known")) {
         add_doubt(member, why);
@@ -138,7 +131,7 @@ enum long_work_answer long_work_ask(struct ctl *ctl, const struct node *member, 
     if (!member_has_role(member, "primary")) {
         return LONG_WORK_NONE;
     }
-    if (tree_child(member, "long_work") != NULL && judge(member, why) == LONG_WORK_RUNS) {
+    if (judge(member, why) == LONG_WORK_RUNS) {
         return LONG_WORK_RUNS;
     }
     return ask_primary(ctl, member, why);
@@ -190,7 +183,7 @@ int long_work_await(struct ctl *ctl, const char *name, const struct long_work_de
     if (answer == LONG_WORK_NONE) {
         return CTL_OK;
     }
-    if (answer == LONG_WORK_UNTOLD || await.is_interrupted) {
+    if (await.is_interrupted) {
         return ctl_error("%s was not stopped: %s", name, why);
     }
     text_init(&text, refusal, sizeof refusal);

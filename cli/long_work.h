@@ -18,9 +18,8 @@ struct long_work_defer {
 };
 
 enum long_work_answer {
-    LONG_WORK_NONE,   /* There is none, or this member is not the primary. */
-    LONG_WORK_RUNS,   /* It runs, or that is not known at the moment. Waiting may help. */
-    LONG_WORK_UNTOLD, /* The daemon of the primary is too old to tell. */
+    LONG_WORK_NONE, /* There is none, or this member is not the primary. */
+    LONG_WORK_RUNS, /* It runs, or that is not known at the moment. Waiting may help. */
 };
 
 /* Sets `limit_ms`. `scheduled` is the value of --scheduled, or NULL. If the call is wrong, it
@@ -31,8 +30,7 @@ MUST_CHECK bool long_work_parse(struct long_work_defer *defer, const char *sched
  * `tells_doubt` it also says if that is not known. */
 void long_work_warn(const struct node *member, bool tells_doubt);
 
-/* Judges this member of GET /cluster, and adds the reason to `why` unless the answer is NONE. An
- * older daemon does not pass on what the primary tells, so this may ask the primary itself. A
+/* Judges this member of GET /cluster, and adds the reason to `why` unless the answer is NONE. A
  * primary has NONE only by a look at its sessions that began after this call. That is slow. */
 enum long_work_answer long_work_ask(struct ctl *ctl, const struct node *member, struct text *why);
 

@@ -120,8 +120,8 @@ bool member_has_lag(const struct node *member)
     return lag[0] >= '0' && lag[0] <= '9' && !text_equal(member_field(member, "lsn"), "unknown");
 }
 
-/* A promotion that has failed leaves a newer timeline and no newer WAL. Only nodes of an older
- * version do not tell the epoch. */
+/* A promotion that has failed leaves a newer timeline and no newer WAL. The epoch is told only
+ * while there is no primary. */
 static bool has_more_wal(const struct node *a, const struct node *b)
 {
     const char *key = tree_child(a, "wal_epoch") != NULL ? "wal_epoch" : "timeline";

@@ -10,8 +10,7 @@
 #define POLL_MS   100
 #define RESUME_MS 2000
 
-/* An older daemon does not drop the note of an operation by itself. */
-static int send_pause(struct ctl *ctl, const struct node *config, bool pause)
+static int send_pause(struct ctl *ctl, bool pause)
 {
     struct node *patch = tree_map(&ctl->tree);
     const char *word = pause ? "pause" : "resume";
@@ -21,10 +20,6 @@ static int send_pause(struct ctl *ctl, const struct node *config, bool pause)
     tree_put(
         &ctl->tree, patch, "pause",
         tree_scalar(&ctl->tree, pause ? NODE_BOOL : NODE_NULL, pause ? "true" : ""));
-    if (tree_get(config, CLUSTER_NOTE_KEY ".kind") != NULL &&
-        !(pause && member_flag(config, "pause"))) {
-        tree_put(&ctl->tree, patch, CLUSTER_NOTE_KEY, tree_scalar(&ctl->tree, NODE_NULL, ""));
-    }
     if (cluster_patch(ctl, patch, NULL, &code, &err) == STATUS_OK) {
         (void)printf("Success: cluster management is %sd\n", word);
         return CTL_OK;
@@ -75,7 +70,7 @@ int pause_change(struct ctl *ctl, const char *scope, bool pause, bool wait)
     if (seems_so && member_flag(config, "pause") == pause) {
         return ctl_error("Cluster is %s paused", pause ? "already" : "not");
     }
-    if (send_pause(ctl, config, pause) != CTL_OK) {
+    if (send_pause(ctl, pause) != CTL_OK) {
         return CTL_FAILED;
     }
     if (wait && cluster_await_pause(ctl, cluster, pause, &err) != STATUS_OK) {

@@ -27,7 +27,6 @@ static bool is_in_site(const struct node *member, const char *site)
     return site == NULL || text_equal(member_field(member, "site"), site);
 }
 
-/* An older daemon would ignore the site, and its members show none. */
 static int check_site(const struct switchover *change, const struct node *cluster)
 {
     const struct node *members = tree_child(cluster, "members");

@@ -232,8 +232,7 @@ static int check_cluster(void *argument)
 
     if (backup_access_check_names(&job->repository.backup, &err) != STATUS_OK ||
         cluster_check_free(job->config, NULL, &err) != STATUS_OK ||
-        cluster_check_versions(
-            job->ctl, "0.4.0", false, "would archive nothing as the primary", &err) != STATUS_OK) {
+        cluster_check_heard(job->ctl, false, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     return CTL_OK;

@@ -53,7 +53,7 @@ static void check_primary(struct check *check, const struct node *cluster)
     }
 }
 
-/* Without a forecast: no node is primary, or the node that was asked has an older version. */
+/* Without a forecast: no node is primary. */
 static void check_failover(struct check *check, const struct node *cluster)
 {
     const struct node *member = member_first(cluster, "members");
@@ -179,7 +179,7 @@ static bool has_synchronous(const struct node *cluster)
 /* --- ttl --- */
 
 /* One node that is cut off changes no primary. So this is the longest silence that most nodes have
- * seen. False if none tells, as nodes of older versions do not. */
+ * seen. False if none tells. */
 static bool find_silence(
     const struct check_member members[], uint32_t count, uint64_t *silence_ms, uint64_t *watched_ms)
 {
@@ -292,7 +292,7 @@ static void check_versions(struct check *check, const struct check_member member
     ASSERT(count <= NODES_MAX);
     for (uint32_t i = 0; i < count; i++) {
         const struct node *state = members[i].state;
-        const char *revision = member_field(state, "revision"); /* Version 0.1.0 tells none. */
+        const char *revision = member_field(state, "revision"); /* A build may have none. */
 
         daemons[i].member = servers[i].member = libraries[i].member = members[i].name;
         text_print(

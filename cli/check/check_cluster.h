@@ -36,8 +36,7 @@ void check_own_name(
  */
 void check_proxy_file(struct check *check, const struct node *cluster, const char *text);
 
-/* Adds the forecast of GET /cluster. False if it has none: the node has an older version, or no
- * node is primary. */
+/* Adds the forecast of GET /cluster. False if it has none, because no node is primary. */
 MUST_CHECK bool check_forecast(struct check *check, const struct node *cluster);
 
 /* Adds a line for each loss that nobody has acknowledged. */

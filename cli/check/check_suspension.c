@@ -15,9 +15,8 @@ static bool has_ring(const struct node *guard, const char *name)
 
 static void check_guard(struct check *check, const char *member, const struct node *guard)
 {
-    /* A witness has no guard, and an older daemon does not tell. */
-    if (!member_flag(guard, "ok") || tree_child(guard, "can_freeze") == NULL ||
-        member_flag(guard, "can_freeze")) {
+    /* A witness has no guard. */
+    if (!member_flag(guard, "ok") || member_flag(guard, "can_freeze")) {
         return;
     }
     /* Its guard is that of an older version, or did not start this server. */

@@ -3,7 +3,7 @@
 #include "cli/output/show.h"
 #include "cli/output/why.h"
 
-/* Nodes of an older version keep no events, and then the table is all. */
+/* If no node gives its events, the table is all. */
 static int show_history(struct ctl *ctl, const struct node *history, enum rows_form form)
 {
     const int status = show_history_table(ctl, history, form);

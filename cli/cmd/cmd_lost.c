@@ -49,7 +49,7 @@ static bool collect(
     return all;
 }
 
-/* A member of an older version has its report, and does not tell the others of it. */
+/* A member may have a report that it has never announced to the others. */
 static bool has_report_of(const struct node *rows, const struct node *loss)
 {
     for (const struct node *row = rows->first; row != NULL; row = row->next) {
@@ -101,7 +101,6 @@ static int show_reports(struct ctl *ctl, const struct node *cluster, enum rows_f
     struct node *events = NULL;
     struct rows_layout layout;
     struct err err;
-    /* Nodes of an older version have only their own reports. */
     const bool has_events = events_get(ctl, &events, &err) == STATUS_OK;
     const bool all = collect(ctl, cluster, has_events ? events : NULL, rows);
     int status = CTL_OK;
@@ -141,10 +140,6 @@ static int tell_acknowledged(struct ctl *ctl, struct client_answer *answer, enum
     struct node *losses = NULL;
     struct err err;
 
-    if (answer->code == 501) {
-        return ctl_error("this node has an older version, which announces no losses: ask another "
-                         "one with -d HOST");
-    }
     if (answer->code != 200) {
         return ctl_error("nothing was acknowledged: %ld, %s", answer->code, body);
     }

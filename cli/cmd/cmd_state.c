@@ -151,7 +151,7 @@ static int refuse(const struct node *file, const struct node *cluster, const str
         return ctl_no_leader(cluster, "that could take the configuration");
     }
     if (id == NULL) {
-        return ctl_error("the node does not tell the id of its cluster: it has an older version");
+        return ctl_error("the node does not tell the id of its cluster");
     }
     if (strncmp(member_field(file, "cluster_id"), id, ORIGIN_DIGITS) == 0) {
         return ctl_error(

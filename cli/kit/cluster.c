@@ -110,38 +110,20 @@ enum status cluster_edit(struct ctl *ctl, cluster_editor *edit, void *context, s
     return status;
 }
 
-/* The first member of GET /state that has an older daemon, or NULL. */
-static const struct node *find_older(
-    const struct node *state, const char *least, bool with_witnesses, bool with_silent)
-{
-    for (const struct node *at = member_first(state, "members"); at != NULL; at = at->next) {
-        const char *version = member_field(at, "version");
-
-        if ((with_witnesses || !member_flag(at, "witness")) &&
-            (version[0] == '\0' ? with_silent : strverscmp(version, least) < 0)) {
-            return at;
-        }
-    }
-    return NULL;
-}
-
-enum status cluster_check_versions(
-    struct ctl *ctl, const char *least, bool with_witnesses, const char *harm, struct err *err)
+enum status cluster_check_heard(struct ctl *ctl, bool with_witnesses, struct err *err)
 {
     struct node *state = NULL;
     const enum status status = ctl_get(ctl, "/state", &state, NULL, err);
-    const struct node *older = find_older(state, least, with_witnesses, true);
-    const char *name = member_field(older, "name");
-    const char *version = member_field(older, "version");
 
-    if (older == NULL) {
-        return status;
+    for (const struct node *at = member_first(state, "members"); at != NULL; at = at->next) {
+        if ((with_witnesses || !member_flag(at, "witness")) &&
+            member_field(at, "version")[0] == '\0') {
+            return ERR(
+                err, REFUSED, "%s does not answer; start it, or remove it from the cluster",
+                member_field(at, "name"));
+        }
     }
-    return version[0] == '\0'
-               ? ERR(err, REFUSED, "%s does not answer; start it, or remove it from the cluster",
-                     name)
-               : ERR(err, REFUSED, "%s runs " PRODUCT_NAME " %s, which %s; upgrade it first", name,
-                     version, harm);
+    return status;
 }
 
 /* --- The pause --- */
@@ -213,16 +195,6 @@ enum status cluster_check_free(
         member_field(note, "back"));
 }
 
-/* An older daemon would keep the note after its pause, and the next pause would revive it. */
-static bool takes_notes(struct ctl *ctl)
-{
-    struct node *state = NULL;
-    struct err silent;
-
-    return ctl_get(ctl, "/state", &state, NULL, &silent) != STATUS_OK ||
-           find_older(state, "0.5.0", true, false) == NULL;
-}
-
 struct holding {
     const struct cluster_note *own;
     bool resumes;
@@ -237,7 +209,7 @@ static enum status edit_to_hold(
     ctl_put_text(ctl, note, "kind", own->kind);
     ctl_put_text(ctl, note, "node", own->node);
     ctl_put_text(ctl, note, "back", own->back);
-    tree_put(&ctl->tree, patch, CLUSTER_NOTE_KEY, takes_notes(ctl) ? note : NULL);
+    tree_put(&ctl->tree, patch, CLUSTER_NOTE_KEY, note);
     ctl_put_true(ctl, patch, "pause");
     return cluster_check_free(config, own, err);
 }
@@ -261,8 +233,8 @@ static enum status edit_to_release(
     if (has_note || holding->own != NULL) {
         put_null(ctl, patch, CLUSTER_NOTE_KEY);
     }
-    if (holding->resumes && (has_note || holding->own == NULL || !holding->own->spares_bare_pause ||
-                             !takes_notes(ctl))) {
+    if (holding->resumes &&
+        (has_note || holding->own == NULL || !holding->own->spares_bare_pause)) {
         put_null(ctl, patch, "pause");
     }
     return STATUS_OK;

@@ -40,10 +40,8 @@ MUST_CHECK enum status cluster_patch(
 /* The request of cluster_patch(), for a caller that shows a long refusal whole. */
 struct ctl_request cluster_patch_request(const struct node *patch, const char *etag);
 
-/* REFUSED if the daemon of a member is silent, or older than `least`, such as "0.4.0". `harm`
- * follows "which" in the message: "could not renew a certificate". */
-MUST_CHECK enum status cluster_check_versions(
-    struct ctl *ctl, const char *least, bool with_witnesses, const char *harm, struct err *err);
+/* REFUSED if the node that answers has no status of a member. */
+MUST_CHECK enum status cluster_check_heard(struct ctl *ctl, bool with_witnesses, struct err *err);
 
 /* --- The pause --- */
 
@@ -70,7 +68,7 @@ MUST_CHECK enum status cluster_check_free(
     const struct node *config, const struct cluster_note *own, struct err *err);
 
 /* Pauses the cluster and notes the operation, in one write. It can be repeated, and refuses as
- * cluster_check_free() does. While a daemon is older than 0.5.0, there is no note. */
+ * cluster_check_free() does. */
 MUST_CHECK enum status cluster_hold(
     struct ctl *ctl, const struct cluster_note *note, struct err *err);
 

@@ -684,7 +684,6 @@ static bool names_lock_holder(const struct node *cluster, const struct node *mem
                                         told_has(cluster, member, FINDING_CLIENTS_BLOCKED));
 }
 
-/* An older node takes no steps, and names no wanted value. */
 static void add_ttl_change(const struct node *change, struct text *out)
 {
     const uint64_t to_ms = member_number(change, "to_ms");
@@ -694,7 +693,7 @@ static void add_ttl_change(const struct node *change, struct text *out)
     if (to_ms == 0) {
         return;
     }
-    if (wanted_ms == 0 || wanted_ms == to_ms) {
+    if (wanted_ms == to_ms) {
         text_addf(
             out, " The new ttl of %g s takes effect %" PRIu64 " s after its change",
             (double)to_ms / 1000, within_s);

@@ -3,7 +3,7 @@
  * Pure.
  *
  * If a replica streams from another replica, the first is below the second in the tree. All others
- * are below the leader. An older daemon does not say it, and then the tag `replicatefrom` counts.
+ * are below the leader. If a member does not name its source, its tag `replicatefrom` counts.
  */
 #ifndef PGBATON_CLI_TOPOLOGY_H
 #define PGBATON_CLI_TOPOLOGY_H

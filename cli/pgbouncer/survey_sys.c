@@ -18,8 +18,7 @@
 #include "cli/provision/member_addresses.h"
 #include "pgctl/pgbouncer/auth_hba.h"
 
-#define FIRST_VERSION "0.6.0"
-#define OWN_INI_SIZE  ((size_t)1 << 24)
+#define OWN_INI_SIZE ((size_t)1 << 24)
 
 enum column {
     COLUMN_MAX_CONNECTIONS,
@@ -175,9 +174,7 @@ int pooling_look_at_cluster(void *argument)
     if (member_find_leader(job->cluster) == NULL) {
         return ctl_error("the cluster has no primary; run this again when `list` shows one");
     }
-    if (cluster_check_versions(
-            job->ctl, FIRST_VERSION, false, "does not keep the logins of PgBouncer", &err) !=
-        STATUS_OK) {
+    if (cluster_check_heard(job->ctl, false, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     return CTL_OK;

@@ -29,10 +29,7 @@ static enum status ask_member(
     size.memory_bytes = member_number(tree_child(state, "machine"), "memory_bytes");
     size.processors = member_number(tree_child(state, "machine"), "processors");
     if (size.memory_bytes == 0 || size.processors == 0) {
-        return ERR(
-            err, REFUSED,
-            "%s does not tell the size of its machine; upgrade " PRODUCT_NAME " on all nodes first",
-            name);
+        return ERR(err, REFUSED, "%s does not tell the size of its machine", name);
     }
     if (survey->smallest == NULL || size.memory_bytes < survey->size.memory_bytes) {
         survey->smallest = name;
@@ -244,10 +241,7 @@ int tuner_apply(struct ctl *ctl, const struct survey *survey, bool force)
         choose(ctl, "processors", old->tuned_processors, old->measured_processors, size.processors);
     tree_put(tree, patch, TUNING_KEY, tuner_make_key(tree, size));
     changes = tree_merge(tree, after, patch);
-    /* An older daemon would warn of this key. */
-    if (cluster_check_versions(ctl, "0.5.0", true, "lacks a key", &err) == STATUS_OK) {
-        tree_put_path(tree, patch, TUNING_KEY ".measured", tuner_make_key(tree, survey->size));
-    }
+    tree_put_path(tree, patch, TUNING_KEY ".measured", tuner_make_key(tree, survey->size));
     tell_parameters(ctl, survey, size);
     restarts_tell(
         complete(tree, survey->config, (struct tuning_size){0}),

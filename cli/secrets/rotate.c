@@ -12,7 +12,6 @@
 #include "cli/secrets/store_sys.h"
 #include "cli/secrets/turns.h"
 
-#define FIRST_VERSION "0.6.0" /* That knows next_password. */
 #define POLL_MS       1000
 #define FIRST_LOOK_MS 5000
 #define MEMBERS_MS    60000
@@ -51,7 +50,7 @@ static enum status check_all_run(struct ctl *ctl, struct err *err)
                 err, REFUSED, "%s does not answer; start it, or remove it from the cluster", name);
         }
     }
-    return cluster_check_versions(ctl, FIRST_VERSION, true, "cannot have two passwords", err);
+    return STATUS_OK;
 }
 
 static enum status read_cluster(

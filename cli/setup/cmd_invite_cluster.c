@@ -262,7 +262,7 @@ int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
         meeting_read_code(&meeting, &err) != STATUS_OK ||
         this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||
         ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK ||
-        cluster_check_versions(ctl, "0.5.0", true, "cannot invite", &err) != STATUS_OK) {
+        cluster_check_heard(ctl, true, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     if (job.node.file.conf.witness || text_equal(call.words[0], job.node.file.conf.scope) ||

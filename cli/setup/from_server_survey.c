@@ -91,7 +91,6 @@ static const char basics_sql[] =
     "  json_build_object('type', slot_type, 'database', database, 'plugin', plugin)))"
     "  FROM pg_replication_slots WHERE NOT temporary))";
 
-/* Only the undo of release 0.5.0 reads 'slots' here. */
 static const char former_sql[] =
     "SELECT json_build_object("
     " 'programs', (SELECT setting FROM pg_config WHERE name = 'BINDIR'),"
@@ -99,9 +98,7 @@ static const char former_sql[] =
     "  coalesce(substring(current_setting('config_file'), '^" SERVER_DEBIAN "(.*/.*)/'), ''),"
     " 'wal_level', current_setting('wal_level'),"
     " 'max_slots', current_setting('max_replication_slots'),"
-    " 'max_prepared', current_setting('max_prepared_transactions'),"
-    " 'slots', (SELECT coalesce(string_agg(slot_name, ' ' ORDER BY slot_name), '')"
-    "  FROM pg_replication_slots WHERE NOT temporary))";
+    " 'max_prepared', current_setting('max_prepared_transactions'))";
 
 /* pg_settings lacks an application's own parameters, and shows what a role or a session has set. */
 static const char parameters_of_files[] =

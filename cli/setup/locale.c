@@ -47,7 +47,7 @@ static const char *find_name(const struct node *variables)
 
 void locale_choose(struct ctl *ctl, struct node *root)
 {
-    /* The `join` of release 0.5.0 checks these options, but not --locale. */
+    /* locale_check() looks at these options, and not at --locale. */
     static const char *const options[] = {"lc-collate",  "lc-ctype",   "lc-messages",
                                           "lc-monetary", "lc-numeric", "lc-time"};
     const struct node *variables = read_variables(ctl);

@@ -50,7 +50,6 @@ static void ask_cluster(struct ctl *ctl, const char *name, struct answer *answer
 
 static void ask(struct ctl *ctl, const char *name, bool defers, struct answer *answer)
 {
-    enum long_work_answer work;
     char why[WHY_SIZE];
     struct text text;
 
@@ -59,9 +58,8 @@ static void ask(struct ctl *ctl, const char *name, bool defers, struct answer *a
         return;
     }
     text_init(&text, why, sizeof why);
-    work = long_work_ask(ctl, answer->member, &text);
-    if (work != LONG_WORK_NONE) {
-        answer->stop = work == LONG_WORK_RUNS ? STOP_NOT_NOW : STOP_NEVER;
+    if (long_work_ask(ctl, answer->member, &text) == LONG_WORK_RUNS) {
+        answer->stop = STOP_NOT_NOW;
         answer->is_deferred = true;
         text_copy_short(answer->why, sizeof answer->why, why);
     } else if (member_has_role(answer->member, "primary")) {

@@ -25,13 +25,9 @@
 #include "conf/tls.h"
 #include "conf/tree_yaml.h"
 
-#define POLL_MS       500
-#define LOGIN_MS      3000
-#define FIRST_VERSION "0.4.0" /* That knows the section tls. */
-#define AGAIN         "Then run this command again"
-
-/* Release 0.4.0 has no journal, and knows its line by this comment. */
-#define OLD_LINE "  verify: false # " CTL_NAME " tls enable removes this line.\n"
+#define POLL_MS  500
+#define LOGIN_MS 3000
+#define AGAIN    "Then run this command again"
 
 struct enabling {
     struct ctl *ctl;
@@ -209,9 +205,7 @@ static enum status check_members(const struct enabling *enabling, struct err *er
                 name);
         }
     }
-    return cluster_check_versions(
-        enabling->ctl, FIRST_VERSION, true,
-        "is older than " FIRST_VERSION ", and could not renew a certificate", err);
+    return cluster_check_heard(enabling->ctl, true, err);
 }
 
 /* --- The settings of this node --- */
@@ -398,7 +392,7 @@ static int give_authority(void *argument)
         meeting_add_members(meeting, enabling->cluster, conf->name, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    text_add(&ctl->text, OLD_LINE);
+    text_add(&ctl->text, "  verify: false\n");
     meeting_tell_all(meeting, ctl->text.data);
     return meeting_open(meeting, &call, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }

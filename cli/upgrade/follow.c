@@ -25,9 +25,9 @@ static enum status keep_greeting(void *owner, char *text, struct err *err)
 {
     struct job *job = owner;
     const char *name = strchr(text, ' ');
-    const char *to = text + strcspn(text, ": ");
+    const char *to = strchr(text, ':');
 
-    if (name == NULL) {
+    if (name == NULL || to == NULL) {
         return ERR(
             err, INVALID,
             "the other node has gone on without this one. End the command there, and run on every "
@@ -40,7 +40,7 @@ static enum status keep_greeting(void *owner, char *text, struct err *err)
             "one of the two nodes was given --back and the other was not; run exactly the "
             "command that the other node shows");
     }
-    if (*to == ':' && strtoul(to + 1, NULL, 10) != strtoul(job->to, NULL, 10)) {
+    if (strtoul(to + 1, NULL, 10) != strtoul(job->to, NULL, 10)) {
         return ERR(
             err, INVALID,
             "the other node was given --to %lu, and this one --to %s; run exactly the command that "

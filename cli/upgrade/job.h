@@ -22,7 +22,7 @@
 #define JOB_WORD_SIZE  96
 
 /* What the others are told. The greeting of the first meeting has the direction, the version and
- * the first node: "on:18 n1". That of release 0.4.0 is "on n1". */
+ * the first node: "on:18 n1". */
 #define JOB_WAIT  "wait"
 #define JOB_STAY  "stay"
 #define JOB_KEEP  "keep" /* The replica copies, and its old data are the way back. */

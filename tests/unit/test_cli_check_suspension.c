@@ -34,7 +34,6 @@ static void test_a_guard_that_cannot_freeze_is_named_with_what_it_costs(void **s
         {"{}",                     "\"ok\": true, \"can_freeze\": false, \"rings\": []",                      CHECK_OK,      "is restarted"},
         {"{}",                     "\"ok\": true, \"can_freeze\": false, \"rings\": [\"timer\", \"cgroup\"]", CHECK_OK,
          "is restarted"                                                                                                                    },
-        {"{}",                     "\"ok\": true, \"rings\": [\"timer\"]",                                    CHECK_OK,      NULL          },
         {"{}",                     "\"ok\": false, \"can_freeze\": false, \"rings\": []",                     CHECK_OK,      NULL          },
     };
     static char memory[1 << 16];

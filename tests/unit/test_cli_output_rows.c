@@ -77,7 +77,8 @@ static const char *render(
 
 static const char healthy[] =
     "{\"scope\": \"demo\", " SYSTEM_IDENTIFIER ", \"pause\": true,"
-    " \"ttl_change\": {\"from_ms\": 30000, \"to_ms\": 2000, \"within_ms\": 30301},"
+    " \"ttl_change\": {\"from_ms\": 30000, \"to_ms\": 2000, \"within_ms\": 30301,"
+    " \"wanted_ms\": 2000},"
     " \"scheduled_switchover\": {\"at\": \"2026-08-01T03:00:00+00:00\", \"from\": \"n1\","
     "  \"to\": \"n2\"},"
     " \"members\": ["
