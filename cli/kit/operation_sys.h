@@ -37,8 +37,8 @@ struct operation_step {
     int (*run)(void *job);
     int (*undo)(void *job); /* NULL: there is nothing to undo. */
     enum operation_phase phase;
-    /* The journal's key "step", which is all that release 0.4.0 writes and reads. Its journal goes
-     * on at the worker's first step that has at least that number. */
+    /* Only for reading a journal of release 0.4.0, which has a number in "step" and no name. It
+     * continues at the worker's first step that has at least that number. */
     uint32_t number;
 };
 
@@ -50,7 +50,7 @@ enum operation_type {
     OPERATION_TREE,   /* struct node *, which may be NULL */
 };
 
-/* A member of the job that the journal keeps. One with the key "step" wins over `number`. */
+/* A member of the job that the journal keeps. */
 struct operation_field {
     const char *key; /* NULL ends the table. */
     enum operation_type type;

@@ -1033,8 +1033,7 @@ static void test_the_data_directory_knows_that_the_volume_of_its_store_is_missin
     test_ok(files_check_store_volume(data_dir, store, &world->err), &world->err);
 }
 
-/* 0.3.0 heeds a note that begins as its own, and takes a bind mount for a missing volume. */
-static void test_an_older_release_can_ignore_the_notes_of_bind_mounts(void **state)
+static void test_a_note_of_a_bind_mount_counts_with_the_first_line_of_older_releases(void **state)
 {
     static const char *const names[] = {"data", "raft", "disk-1", "disk-2"};
     struct world *world = *state;
@@ -1042,6 +1041,7 @@ static void test_an_older_release_can_ignore_the_notes_of_bind_mounts(void **sta
     char dirs[ARRAY_SIZE(names)][TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
     char note[4 * TEST_PATH_SIZE];
+    char marked[5 * TEST_PATH_SIZE];
 
     test_path(path, world->dir, "disk");
     assert_int_equal(mkdir(path, 0755), 0);
@@ -1058,13 +1058,13 @@ static void test_an_older_release_can_ignore_the_notes_of_bind_mounts(void **sta
     fill(world);
     test_ok(files_keep_places(files, &world->err), &world->err);
 
-    test_ok(file_read(files->volume_path, note, sizeof note, NULL, &world->err), &world->err);
-    assert_false(text_starts_with(note, files->data_dir));
     test_path(path, files->data_dir, "pgbaton.store");
     test_ok(file_read(path, note, sizeof note, NULL, &world->err), &world->err);
-    assert_false(text_starts_with(note, "On "));
     test_ok(files_check_store_volume(dirs[0], dirs[1], &world->err), &world->err);
     assert_int_equal(umount(dirs[1]), 0);
+    assert_int_equal(files_check_store_volume(dirs[0], dirs[1], &world->err), STATUS_INVALID);
+    text_print(marked, sizeof marked, "With bind mounts:\n%s", note);
+    test_ok(file_replace(path, marked, strlen(marked), 0644, &world->err), &world->err);
     assert_int_equal(files_check_store_volume(dirs[0], dirs[1], &world->err), STATUS_INVALID);
     test_path(path, world->dir, "disk");
     assert_int_equal(umount2(path, MNT_DETACH), 0);
@@ -2251,7 +2251,7 @@ int main(void)
         TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal),
         TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace),
         TEST(test_the_data_directory_knows_that_the_volume_of_its_store_is_missing),
-        TEST(test_an_older_release_can_ignore_the_notes_of_bind_mounts),
+        TEST(test_a_note_of_a_bind_mount_counts_with_the_first_line_of_older_releases),
         TEST(test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full),
         TEST(test_the_high_water_mark_is_known_after_a_restart),
         TEST(test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside),
