@@ -15,8 +15,6 @@
 struct reader {
     struct tree *tree;
     struct problems *problems;
-    const struct node *raft; /* The section; NULL: there is none. */
-    struct node *with_bom;   /* raft.password as its file has it, if that begins with a mark. */
 };
 
 enum status secret_read_password(const char *path, char **text, struct err *err)
@@ -106,10 +104,6 @@ static struct node *ask_twin(
             is_given(password) ? "the password that is given itself counts until you " : "");
     } else {
         found = tree_string(reader->tree, text_after_bom(text));
-        if (text_after_bom(text) != text &&
-            twin == tree_child(reader->raft, "password" ENV_FILE_KEY)) {
-            reader->with_bom = tree_string(reader->tree, text);
-        }
         warn_of_blanks(reader, twin, text_after_bom(text));
         if (is_open_to_all(twin->text)) {
             problem_warning(
@@ -171,8 +165,7 @@ void secret_read_files(
 {
     static const enum conf_table_id ids[] = {
         CONF_TABLE_LOCAL, CONF_TABLE_POSTGRESQL_LOCAL, CONF_TABLE_POSTGRESQL_BOTH};
-    struct node *raft = tree_child_mutable(root, "raft");
-    struct reader reader = {.tree = tree, .problems = problems, .raft = raft};
+    struct reader reader = {.tree = tree, .problems = problems};
     const struct node *users = tree_get(root, "bootstrap.users");
 
     for (size_t i = 0; i < ARRAY_SIZE(ids); i++) {
@@ -190,9 +183,5 @@ void secret_read_files(
     }
     for (struct node *user = users == NULL ? NULL : users->first; user != NULL; user = user->next) {
         replace_twin(&reader, user, "password", check != CONF_CHECK_CTL);
-    }
-    /* A node of 0.3.0 takes the mark for a part of the password, and must still be reached. */
-    if (reader.with_bom != NULL && !is_given(tree_child(raft, "old_password"))) {
-        tree_put(tree, raft, "old_password", reader.with_bom);
     }
 }
