@@ -450,8 +450,7 @@ void edit_tell_warnings(
     for (uint32_t i = 0; i < found.count; i++) {
         const struct problem *problem = &found.items[i];
 
-        if (!problem->is_error && !problem->is_mistake && !problem->is_foreign &&
-            !is_among(&old, problem)) {
+        if (!problem->is_error && !problem->is_mistake && !is_among(&old, problem)) {
             text_add(out, "Warning: ");
             visible_add(out, problem->text);
             text_add(out, "\n");

@@ -436,7 +436,7 @@ static void read_old(struct tree *tree, const struct node *before, struct proble
     if (before != NULL) {
         conf_dynamic_read(&dynamic, tree, before, old);
         conf_dynamic_check_slots(&dynamic, old);
-        problems_refuse_foreign(old, 0);
+        problems_refuse_mistakes(old, 0);
     }
 }
 
@@ -451,7 +451,7 @@ bool conf_dynamic_validate(
 
     conf_dynamic_read(&dynamic, tree, root, problems);
     conf_dynamic_check_slots(&dynamic, problems);
-    problems_refuse_foreign(problems, first);
+    problems_refuse_mistakes(problems, first);
     if (problems->error_count > errors) {
         read_old(tree, before, &old);
         problems_forgive(problems, &old);

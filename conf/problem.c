@@ -58,7 +58,6 @@ static void add(
     problem = &problems->items[problems->count++];
     problem->is_error = is_error;
     problem->is_mistake = grade == GRADE_MISTAKE;
-    problem->is_foreign = false;
     text_init(&text, whole, sizeof whole);
     if (node != NULL) {
         add_place(&text, node);
@@ -141,24 +140,6 @@ void problems_refuse_mistakes(struct problems *problems, uint32_t first)
             problems->warning_count--;
         }
     }
-}
-
-void problems_call_foreign(struct problems *problems, uint32_t first)
-{
-    problems_tolerate(problems, first);
-    for (uint32_t i = first; i < problems->count; i++) {
-        problems->items[i].is_foreign = problems->items[i].is_mistake;
-        problems->items[i].is_mistake = false;
-    }
-}
-
-void problems_refuse_foreign(struct problems *problems, uint32_t first)
-{
-    for (uint32_t i = first; i < problems->count; i++) {
-        problems->items[i].is_mistake |= problems->items[i].is_foreign;
-        problems->items[i].is_foreign = false;
-    }
-    problems_refuse_mistakes(problems, first);
 }
 
 static bool has_error(const struct problems *problems, const char *text)

@@ -22,7 +22,6 @@
 struct problem {
     bool is_error;   /* Otherwise it is a warning, and the settings can be used. */
     bool is_mistake; /* It counts among the warnings. */
-    bool is_foreign; /* A warning about a value that may be meant for another program. */
     char text[400];
 };
 
@@ -59,12 +58,6 @@ void problems_tolerate(struct problems *problems, uint32_t first);
 
 /* Makes an error of each mistake from items[first] on. */
 void problems_refuse_mistakes(struct problems *problems, uint32_t first);
-
-/* Makes a warning with `is_foreign` of each problem from items[first] on that is more than that. */
-void problems_call_foreign(struct problems *problems, uint32_t first);
-
-/* Makes an error of each such warning, and of each mistake, from items[first] on. */
-void problems_refuse_foreign(struct problems *problems, uint32_t first);
 
 /* Makes a warning of each error that `old` has in the same words. */
 void problems_forgive(struct problems *problems, const struct problems *old);

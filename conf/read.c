@@ -430,29 +430,36 @@ static void read_key(
     }
 }
 
-/*
- * Before these keys were ours, a file could have them for other programs, with any value. And only
- * libpq used to judge the words of its options.
- */
-static bool was_any_value_taken(const char *path)
+static bool is_within(const char *path, const char *name)
 {
-    static const char *const names[] = {
-        "vip",
-        "vip_interface",
-        "pgbouncer",
-        "tags.novote",
-        "retry_timeout",
-        "site",
-        "tls.names",
-        "tls.verify",
-        "synchronous_cross_site",
-        "manage_synchronized_standby_slots"};
+    return text_starts_with(path, name) &&
+           (path[strlen(name)] == '\0' || path[strlen(name)] == '.');
+}
+
+/*
+ * A file may have had each of these keys for another program before it became ours, and only libpq
+ * used to judge the words of its options. Such a file must still start. Add each new key here, or
+ * tests/io/test_conf_released.c fails.
+ */
+static bool was_any_value_taken(const struct node *root, const char *path)
+{
+    /* clang-format off */
+    static const char *const names[] = { /* Of keys, or of whole sections. */
+        "accept_findings", "bootstrap.limit_logical_messages", "copy_log", "hand_over_archiving",
+        "manage_synchronized_standby_slots", "on_event", "on_event_delay", "on_event_risk_delay",
+        "pgbaton_operation", "pgbouncer", "pgbouncer_nodes", "port_probe_interval",
+        "raft.wait_for_partners", "retry_timeout", "self_signed_tls", "shared_authority", "site",
+        "synchronous_cross_site", "tags.novote", "tls.names", "tls.verify", "tuned_for", "vip",
+        "vip_hold_logins", "vip_interface", "vip_switchover", "vip_tickle"};
+    /* clang-format on */
     static const char *const endings[] = {
-        ".sslmode", ".sslnegotiation", ".gssencmode", ".channel_binding"};
-    bool found = text_starts_with(path, "pgbouncer.");
+        ".sslmode", ".sslnegotiation", ".gssencmode", ".channel_binding", ".next_password"};
+    /* With one of these two keys the section is meant for us, and a default could harm. */
+    bool found = (is_within(path, "auto_backup") && tree_get(root, "auto_backup.stanza") == NULL) ||
+                 (is_within(path, "tls") && tree_get(root, "tls.authority_secret") == NULL);
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        found = found || text_equal(path, names[i]);
+        found = found || is_within(path, names[i]);
     }
     for (size_t i = 0; i < ARRAY_SIZE(endings); i++) {
         found = found || text_ends_with(path, endings[i]);
@@ -460,62 +467,11 @@ static bool was_any_value_taken(const char *path)
     return found;
 }
 
-/*
- * A file may have had any new key for another program, so a value that does not fit is only a
- * warning. tests/io/test_conf_released.c fails for a new key that is missing here.
- */
-static bool may_be_foreign(const struct node *root, const char *path)
-{
-    static const struct {
-        const char *name; /* Of a key or a section. */
-        const char *sign; /* With this key the section is meant for us, and a default could harm. */
-    } newer[] = {
-        {"accept_findings",                  NULL                  },
-        {"auto_backup",                      "auto_backup.stanza"  },
-        {"bootstrap.limit_logical_messages", NULL                  },
-        {"copy_log",                         NULL                  },
-        {"ctl.force_without_quorum",         NULL                  },
-        {"hand_over_archiving",              NULL                  },
-        {"on_event",                         NULL                  },
-        {"on_event_delay",                   NULL                  },
-        {"pgbaton_operation",                NULL                  },
-        {"on_event_risk_delay",              NULL                  },
-        {"pgbouncer.kill_on_failover",       NULL                  },
-        {"pgbouncer.directory",              NULL                  },
-        {"pgbouncer.hold_after_crash",       NULL                  },
-        {"pgbouncer_nodes",                  NULL                  },
-        {"port_probe_interval",              NULL                  },
-        {"raft.wait_for_partners",           NULL                  },
-        {"self_signed_tls",                  NULL                  },
-        {"shared_authority",                 NULL                  },
-        {"tls",                              "tls.authority_secret"},
-        {"tuned_for",                        NULL                  },
-        {"vip_hold_logins",                  NULL                  },
-        {"vip_switchover",                   NULL                  },
-        {"vip_tickle",                       NULL                  },
-    };
-
-    if (text_ends_with(path, ".next_password")) { /* The API and each role have one. */
-        return true;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(newer); i++) {
-        const size_t length = strlen(newer[i].name);
-
-        if (text_starts_with(path, newer[i].name) &&
-            (path[length] == '\0' || path[length] == '.')) {
-            return newer[i].sign == NULL || tree_get(root, newer[i].sign) == NULL;
-        }
-    }
-    return false;
-}
-
 /* The problems from items[first] on are about the key at `path` below `root`. */
 static void soften(
     const struct node *root, const char *path, struct problems *problems, uint32_t first)
 {
-    if (problems->count > first && may_be_foreign(root, path)) {
-        problems_call_foreign(problems, first);
-    } else if (was_any_value_taken(path)) {
+    if (problems->count > first && was_any_value_taken(root, path)) {
         problems_tolerate(problems, first);
     }
 }

@@ -222,22 +222,7 @@ static bool is_among(
     return false;
 }
 
-/* True if the words of a problem are about a value that this command sets, or a part of it. */
-static bool is_about_own_value(const struct change *change, const char *words)
-{
-    for (const struct node *at = change->values->first; at != NULL; at = at->next) {
-        if (at->kind != NODE_NULL && text_starts_with(words, at->key) &&
-            strspn(words + strlen(at->key), ":.[") > 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/*
- * Shows all problems. A mistake that the file has already does not bar another change. The daemon
- * passes over a value that may be meant for another program, but one that is set here is for us.
- */
+/* Shows all problems. A mistake that the file has already does not bar another change. */
 static enum status validate(struct change *change, const struct problems *known, struct err *err)
 {
     static struct problems problems;
@@ -258,8 +243,7 @@ static enum status validate(struct change *change, const struct problems *known,
         const struct problem *problem = &problems.items[i];
         const char *words = words_of(change, problem);
 
-        if (problem->is_error || (problem->is_mistake && !is_among(change, words, known)) ||
-            (problem->is_foreign && is_about_own_value(change, words))) {
+        if (problem->is_error || (problem->is_mistake && !is_among(change, words, known))) {
             is_wrong = true;
             (void)fprintf(stderr, "%s\n", words);
         } else {

@@ -396,13 +396,13 @@ static void assert_any_value_passes(struct world *world, const char *path)
             }
         }
         text_addf(&text, ": %s\n", values[i]);
-        if (start(world, yaml, 0) > WARNING) {
-            fail_msg("%s; see may_be_foreign()", world->problems.items[0].text);
+        if (start(world, yaml, 0) == REFUSED) {
+            fail_msg("%s; see was_any_value_taken()", world->problems.items[0].text);
         }
     }
 }
 
-/* 0.3.0 had these too. Its record has no values for them. */
+/* The last release had these too. Its record has no values for them. */
 static bool is_unrecorded(const char *path)
 {
     return text_equal(path, "restapi.certfile") || text_equal(path, "raft.certfile") ||
@@ -431,8 +431,8 @@ static void assert_new_parts_pass(struct world *world, const char *known, char *
     }
 }
 
-/* 0.3.0 took each of them for a key of the user's own. */
-static void test_no_value_of_a_newer_key_is_more_than_a_warning(void **state)
+/* The last release took each of them for a key of the user's own. */
+static void test_no_value_of_a_newer_key_stops_the_daemon(void **state)
 {
     static const struct {
         enum conf_table_id id;
@@ -448,7 +448,7 @@ static void test_no_value_of_a_newer_key_is_more_than_a_warning(void **state)
     struct err err;
 
     test_ok(
-        file_read_alloc("tests/releases/fcc3b0b5/keys.json", 1U << 24, &known, NULL, &err), &err);
+        file_read_alloc("tests/releases/646dc439/keys.json", 1U << 24, &known, NULL, &err), &err);
     for (size_t i = 0; i < ARRAY_SIZE(tables); i++) {
         const struct conf_table table = conf_table(tables[i].id);
 
@@ -460,6 +460,29 @@ static void test_no_value_of_a_newer_key_is_more_than_a_warning(void **state)
         }
     }
     free(known);
+}
+
+/* 0.3.0 took these for keys of the user's own, and its files are still in use. */
+static void test_no_value_of_a_key_since_0_4_stops_the_daemon(void **state)
+{
+    /* clang-format off */
+    static const char *const paths[] = {
+        "bootstrap.dcs.accept_findings", "bootstrap.dcs.auto_backup",
+        "bootstrap.dcs.auto_backup.keep_days", "bootstrap.dcs.hand_over_archiving",
+        "bootstrap.dcs.pgbaton_operation", "bootstrap.dcs.pgbouncer_nodes",
+        "bootstrap.dcs.port_probe_interval", "bootstrap.dcs.tuned_for",
+        "bootstrap.dcs.tuned_for.memory", "bootstrap.limit_logical_messages", "on_event",
+        "on_event_delay", "on_event_risk_delay", "pgbouncer.directory", "pgbouncer.hold_after_crash",
+        "pgbouncer.kill_on_failover", "postgresql.authentication.superuser.next_password",
+        "postgresql.copy_log", "raft.wait_for_partners", "tls", "tls.verify", "vip_hold_logins",
+        "vip_switchover", "vip_tickle",
+        "ctl.force_without_quorum", /* It was ours up to 0.7.0. */
+    };
+    /* clang-format on */
+
+    for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
+        assert_any_value_passes(*state, paths[i]);
+    }
 }
 
 static void test_a_wrong_value_that_is_meant_for_us_is_refused(void **state)
@@ -483,7 +506,8 @@ int main(void)
         TEST(test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not),
         TEST(test_a_closed_directory_protects_its_files),
         TEST(test_a_member_with_a_guessable_password_can_take_a_new_package),
-        TEST(test_no_value_of_a_newer_key_is_more_than_a_warning),
+        TEST(test_no_value_of_a_newer_key_stops_the_daemon),
+        TEST(test_no_value_of_a_key_since_0_4_stops_the_daemon),
         TEST(test_a_wrong_value_that_is_meant_for_us_is_refused),
     };
 

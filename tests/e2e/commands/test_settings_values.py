@@ -43,7 +43,7 @@ def test_a_wrong_value_in_the_file_bars_only_itself(tmp_path):
     result = run(file, "set", "vip_switchover=true", "on_event=true")
     assert result.returncode == 0, result.stderr
     assert 'Warning: vip_hold_logins: "maybe"' in result.stderr
-    assert run(file, "set", "vip_hold_logins=maybe").returncode == 1
+    assert run(file, "set", "vip_hold_logins=perhaps").returncode == 1
     assert run(file, "set", "vip_hold_logins=true").returncode == 0
     assert run(file, "unset", "on_event_delay").returncode == 0
     now = yaml.safe_load(file.read_text())
