@@ -112,13 +112,11 @@ bool era_is_meant(
 {
     const bool is_empty = is_last_primary_empty(ctl, cluster);
 
-    if (options->force && !options->without_quorum && !ctl->settings.force_without_quorum &&
-        !is_empty) {
+    if (options->force && !options->without_quorum && !is_empty) {
         (void)ctl_error(
             "nothing was changed: the cluster has no quorum, and if its last primary is only cut "
             "off, a failover makes a second primary. Make sure that its machine is off, and then "
-            "add --without-quorum. For scripts that check this themselves, "
-            "ctl.force_without_quorum: true in the settings lets --force imply it");
+            "add --without-quorum");
         return false;
     }
     (void)printf(

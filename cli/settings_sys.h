@@ -30,7 +30,6 @@ struct settings {
     const char *keyfile;
     const char *keyfile_password;
     bool insecure;
-    bool force_without_quorum;
     bool verbose;  /* The environment asks for the level DEBUG. */
     bool no_nodes; /* Nothing names a node, so the one on this machine is asked. */
 };

@@ -123,7 +123,6 @@ struct conf_ctl {
     struct conf_login authentication;
     const char *auth;
     bool insecure;
-    bool force_without_quorum;
     const char *cacert;
     const char *certfile;
     const char *keyfile;

@@ -57,8 +57,9 @@ def test_force_makes_no_second_primary_and_a_wrong_operator_keeps_the_data_of_th
     old, first, second = cut_off_a_lone_primary(lab)
     failover = ("failover", "--force", "--candidate", first)
 
+    lab.nodes[first].change_settings({"ctl": {"force_without_quorum": True}})  # Up to 0.7.0.
     said = refused(lab, first, *failover)
-    assert "--without-quorum" in said and "ctl.force_without_quorum" in said
+    assert "--without-quorum" in said
     commit(lab, old, "still alone")
     assert lab.state(first)["raft"]["cluster_id"] == lab.state(second)["raft"]["cluster_id"]
     assert [lab.status(name, "/primary") for name in (first, second)] == [503, 503]
@@ -77,15 +78,6 @@ def test_force_makes_no_second_primary_and_a_wrong_operator_keeps_the_data_of_th
     assert report["transactions"] == 2
     assert f"| {old} " in lab.ctl("lost", on=first, check=False).stdout
     assert_all_have(lab, first, [old], ["all"])
-
-
-@pytest.mark.long
-def test_a_key_lets_force_go_on_without_a_quorum(lab):
-    old, first, _ = cut_off_a_lone_primary(lab)
-    lab.kill_node(old)
-    lab.nodes[first].change_settings({"ctl": {"force_without_quorum": True}})
-    go_on(lab, "failover", "--force", "--candidate", first, on=first)
-    assert lab.wait_for_primary() == first
 
 
 @pytest.mark.long
