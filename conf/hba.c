@@ -263,24 +263,6 @@ static bool has_several_lines(const char *text)
     return end[strspn(end, SPACES)] != '\0';
 }
 
-/* True for a wrong address of IPv6, and for one such as 10.0.0.08/32, whose last number PostgreSQL
- * takes for an octal one. */
-static bool looks_numeric(struct hba_span word)
-{
-    char bytes[HBA_ADDRESS_SIZE];
-    struct text plain;
-
-    text_init(&plain, bytes, sizeof bytes);
-    text_add(&plain, ".");
-    hba_add_word(&plain, word);
-    for (const char *at = strstr(bytes, ".0"); at != NULL; at = strstr(&at[1], ".0")) {
-        if (at[2] >= '0' && at[2] <= '9') {
-            return true;
-        }
-    }
-    return strchr(bytes, ':') != NULL;
-}
-
 /* Adds the word that is at fault, in quotes, and `rest`. */
 static void blame(const struct hba_rule *rule, const char *rest, struct text *why)
 {
@@ -289,31 +271,35 @@ static void blame(const struct hba_rule *rule, const char *rest, struct text *wh
     text_addf(why, "\" %s", rest);
 }
 
-/* The reader knows more faults than these. They pass, because a new complaint would refuse settings
- * that an older release has taken. */
 void hba_find_fault(const char *text, struct text *why)
 {
     const struct hba_rule rule = hba_rule_of(&text[strspn(text, SPACES)], HBA_MAJOR_UNKNOWN);
     const bool is_in_method = rule.culprit.text >= rule.method.text;
 
-    if (strchr(text, '\\') != NULL || has_several_lines(text) ||
+    if (rule.fault == HBA_FAULT_NONE || strchr(text, '\\') != NULL || has_several_lines(text) ||
         hba_word_starts_with(rule.type_field, "include")) {
         return;
     }
-    if (rule.fault == HBA_FAULT_TYPE) {
+    if (hba_word_has(rule.culprit, '=')) { /* An option is not quoted: it may be a password. */
+        text_add(why, "an option is unknown, misplaced, or not valid for this method");
+    } else if (rule.fault == HBA_FAULT_TYPE) {
         blame(&rule, "is no kind of connection; begin with local or host", why);
-    } else if (rule.fault == HBA_FAULT_NAME_WITH_MASK && !looks_numeric(rule.culprit)) {
+    } else if (rule.fault == HBA_FAULT_NAME_WITH_MASK) {
         blame(&rule, "is no address; only a number can have a mask", why);
-    } else if (rule.fault == HBA_FAULT_NO_MASK && rule.address.network.is_v4) {
+    } else if (rule.fault == HBA_FAULT_NO_MASK) {
         blame(&rule, "needs a mask, such as ", why);
         hba_add_word(why, rule.culprit);
-        text_add(why, "/32");
+        text_add(why, rule.address.network.is_v4 ? "/32" : "/128");
+    } else if (rule.fault == HBA_FAULT_MASK) {
+        blame(&rule, "has a mask that does not fit the address", why);
     } else if (rule.fault == HBA_FAULT_METHOD) {
         blame(&rule, "is no method; give one such as scram-sha-256", why);
-    } else if (
-        (rule.fault == HBA_FAULT_OPTION_FORM || (rule.fault == HBA_FAULT_LIST && is_in_method)) &&
-        !hba_word_has(rule.culprit, '=')) {
+    } else if (rule.fault == HBA_FAULT_METHOD_FOR_TYPE) {
+        blame(&rule, "is not valid for this kind of connection", why);
+    } else if (is_in_method) {
         text_add(why, "nothing can follow the method but options such as map=x");
+    } else {
+        blame(&rule, "is not valid in this place", why);
     }
 }
 

@@ -65,7 +65,7 @@ const struct node *hba_lines(const struct conf_postgresql *postgresql);
 #define HBA_ADDRESS_SIZE (CONF_HOST_MAX + 4)
 const char *hba_address(const char *host, char text[HBA_ADDRESS_SIZE]);
 
-/* Adds what is wrong with a line and what would be right, if it has one of the usual mistakes. */
+/* Adds what is wrong with a line and what would be right. It adds nothing for a good line. */
 void hba_find_fault(const char *text, struct text *why);
 
 /* Warns of lines with which PostgreSQL would not start, wherever the settings have them. With
