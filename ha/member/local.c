@@ -67,8 +67,7 @@ static struct refusal why_no_restart(const struct ha *ha, const struct ha_restar
         return (struct refusal){ANSWER_PLAIN, NOT_SATISFIED "server role does not match"};
     }
     if (restart->below_version != 0 && facts->server_version >= restart->below_version) {
-        /* Older versions of pgbatonctl compare the whole answer. */
-        return (struct refusal){ANSWER_NOT_LOWER, WORDS_NOT_LOWER};
+        return (struct refusal){ANSWER_NOT_LOWER, NOT_SATISFIED WORDS_NOT_LOWER};
     }
     if (restart->pending_only && !facts->pending_restart) {
         return (struct refusal){ANSWER_NOT_PENDING, NOT_SATISFIED WORDS_NOT_PENDING};
