@@ -183,8 +183,7 @@ static void add_url(const struct wanted *wanted, const struct route *route, stru
     }
     if (wanted->authority != NULL) {
         text_addf(out, "%ssslmode=verify-full&sslrootcert=", before);
-        /* Without --via, the string stays the one that releases have printed. */
-        (wanted->via != NULL ? add_path : url_add_escaped)(out, wanted->authority);
+        add_path(out, wanted->authority);
     } else if (route->encrypts) {
         /* With "require", node-postgres verifies the server against the system's authorities. */
         text_addf(out, "%ssslmode=%s", before, is_jdbc ? "require" : "no-verify");

@@ -71,11 +71,11 @@ def test_an_unknown_value_is_named_with_its_remedy(cluster, option, value, remed
 
 
 @pytest.mark.parametrize("driver", ["jdbc", "node"])
-def test_only_with_via_the_path_of_the_authority_is_plain(cluster, driver):
+def test_the_path_of_the_authority_is_escaped_only_where_needed(cluster, driver):
     cluster.view["members"][0]["vip"] = "10.0.0.50"
     for more, path, shown in ((["--via", "vip"], "/etc/ha/ca.crt", "/etc/ha/ca.crt"),
                               (["--via", "vip"], "/a b&c+%#ä.crt", "/a%20b%26c%2b%25%23%c3%a4.crt"),
-                              ([], "/etc/ha/ca.crt", "%2fetc%2fha%2fca%2ecrt")):
+                              ([], "/etc/ha/ca.crt", "/etc/ha/ca.crt")):
         string = well(cluster.ctl("dsn", "--driver", driver, "--sslrootcert", path, *more))
         assert string.endswith(f"&sslrootcert={shown}\n")
 
