@@ -304,7 +304,7 @@ void check_pool_wait(struct check *check, const char *host, uint64_t waited_s)
  * Keepalives find a connection that waits for an answer. While data are not acknowledged the kernel
  * sends none, and tries for a quarter of an hour. Both tcp_retries2 and tcp_user_timeout shorten
  * that, and the latter wins. But it also ends a connection whose healthy peer does not read, so it
- * is never advised. Older versions of `setup` wrote it, and their checks must not begin to fail.
+ * is never advised.
  */
 void check_keepalives(struct check *check, const char *host, const struct here_keepalives *found)
 {
@@ -319,6 +319,8 @@ void check_keepalives(struct check *check, const char *host, const struct here_k
         check_find(
             check, "PgBouncer", "", FINDING_POOLER_RETRIES_LONG, host,
             found->user_timeout_ms == 0 ? "" : "remove tcp_user_timeout from pgbouncer.ini, ");
+    } else if (found->user_timeout_ms != 0) {
+        check_find(check, "PgBouncer", "", FINDING_POOLER_USER_TIMEOUT, host);
     }
 }
 
