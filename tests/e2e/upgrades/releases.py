@@ -290,13 +290,20 @@ def has_key(tree, key):
     return tree is not None
 
 
+# The first release did not check these two examples: a missing file, and the password of a sample.
+REFUSALS = {"/etc/pgbaton/api.crt": "could not read", "change me": "is that of the sample"}
+
+
 @last_release
 def test_every_key_and_variable_is_taken_with_the_values_that_a_release_names(idle_lab, release):
     recorded = with_own_passwords(release.recorded("keys"))
     base, broken = recorded["base"], []
     for case in recorded["values"] + json.loads((FOLDER / "older-keys.json").read_text()):
         checked = release_settings.validate_value(idle_lab, BUILD, base, case, "--print")
-        if checked.returncode != 0:
+        if refusal := REFUSALS.get(str(case["value"])):
+            if checked.returncode == 0 or refusal not in checked.stdout + checked.stderr:
+                broken.append(f"{case}: it is not refused with {refusal!r}")
+        elif checked.returncode != 0:
             broken.append(f"{case}: {checked.stdout}{checked.stderr}".strip())
         elif "variable" in case and not has_key(yaml.safe_load(checked.stdout), case["key"]):
             broken.append(f"{case}: the variable is not read")
