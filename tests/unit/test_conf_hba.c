@@ -106,7 +106,7 @@ static void test_a_line_that_postgresql_refuses_is_told(void **state)
         {"host all all ::1/129 md5",                           "\"::1/129\" has a mask that does not fit the address"      },
         {"host all all 10.0.0.08/32 md5",                      "\"10.0.0.08/32\" is no address"                            },
         {"host all all ::1 md5",                               "\"::1\" needs a mask, such as ::1/128"                     },
-        {"host all all a,b md5",                               "\"a\" is not valid in this place"                          },
+        {"host all all a,b md5",                               "\"a,b\" is not valid in this place"                        },
         {"host all all all peer",                              "\"peer\" is not valid for this kind of connection"         },
         {"host all all all md5 colour=red",                    "line: an option is unknown, misplaced"                     },
         {"host all all all radius radiusservers=a,b",          "line: an option is unknown, misplaced"                     },
