@@ -396,7 +396,7 @@ static void assert_any_value_passes(struct world *world, const char *path)
             }
         }
         text_addf(&text, ": %s\n", values[i]);
-        if (start(world, yaml, 0) == REFUSED) {
+        if (start(world, yaml, 0) > MISTAKE) {
             fail_msg("%s; see was_any_value_taken()", world->problems.items[0].text);
         }
     }
