@@ -1,5 +1,6 @@
 #include "base/text.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -210,19 +211,9 @@ bool text_equal(const char *a, const char *b)
     return strcmp(a, b) == 0;
 }
 
-/* Not tolower(), which depends on the locale. */
-static char lower(char c)
-{
-    return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
-}
-
 bool text_equal_nocase(const char *a, const char *b)
 {
-    while (*a != '\0' && lower(*a) == lower(*b)) {
-        a++;
-        b++;
-    }
-    return lower(*a) == lower(*b);
+    return strcasecmp(a, b) == 0;
 }
 
 bool text_starts_with(const char *string, const char *prefix)
@@ -251,7 +242,7 @@ static void keep_letters(const char *name, char letters[64])
 
     for (; *name != '\0' && length < 63; name++) {
         if (*name != '-' && *name != '_') {
-            letters[length++] = lower(*name);
+            letters[length++] = (char)tolower((unsigned char)*name);
         }
     }
     letters[length] = '\0';

@@ -1,15 +1,10 @@
-/*
- * The arithmetic of dates is that of Howard Hinnant, "chrono-compatible low-level date algorithms".
- */
 #include "base/when.h"
 
+#include <ctype.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/assert.h"
-
-#define DAY_MS      INT64_C(86400000)
-#define ERA_DAYS    146097 /* 400 years. */
-#define EPOCH_SHIFT 719468 /* From 0000-03-01 to 1970-01-01. */
 
 /* A walk over the typed text that knows what it has already found. */
 struct scan {
@@ -24,14 +19,6 @@ struct scan {
 static bool is_digit(char c)
 {
     return c >= '0' && c <= '9';
-}
-
-/* As a small letter; 0: it is none. */
-static char letter(char c)
-{
-    const char small = (char)(c | 0x20);
-
-    return small >= 'a' && small <= 'z' ? small : '\0';
 }
 
 static uint32_t digits_at(const char *string)
@@ -65,18 +52,6 @@ static bool take_char(const char **at, char c)
     }
     (*at)++;
     return true;
-}
-
-static bool is_leap(int year)
-{
-    return (year % 4 == 0 && year % 100 != 0) || year % 400 == 0;
-}
-
-static int days_in_month(int year, int month)
-{
-    static const int days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-
-    return month == 2 && is_leap(year) ? 29 : days[month - 1];
 }
 
 /* "2026-08-01" or "20260801". */
@@ -157,13 +132,7 @@ static int month_of(const char *word, size_t length)
     };
 
     for (int month = 1; month <= 12; month++) {
-        const char *name = names[month - 1];
-        size_t i = 0;
-
-        while (i < length && letter(word[i]) == name[i]) {
-            i++;
-        }
-        if (length >= 3 && i == length) {
+        if (length >= 3 && strncasecmp(word, names[month - 1], length) == 0) {
             return month;
         }
     }
@@ -172,14 +141,7 @@ static int month_of(const char *word, size_t length)
 
 static bool is_word(const char *word, size_t length, const char *name)
 {
-    char copy[8];
-
-    if (length >= sizeof copy) {
-        return false;
-    }
-    memcpy(copy, word, length);
-    copy[length] = '\0';
-    return text_equal_nocase(copy, name);
+    return length == strlen(name) && strncasecmp(word, name, length) == 0;
 }
 
 /* The name of a month, or of the zone without an offset. */
@@ -189,7 +151,7 @@ static bool take_word(struct scan *scan)
     size_t length;
     int month;
 
-    while (letter(*scan->at) != '\0') {
+    while (isalpha((unsigned char)*scan->at)) {
         scan->at++;
     }
     length = (size_t)(scan->at - word);
@@ -249,7 +211,15 @@ static bool take_item(struct scan *scan)
     if (*scan->at == '+' || *scan->at == '-') {
         return take_offset(scan);
     }
-    return letter(*scan->at) != '\0' && take_word(scan);
+    return isalpha((unsigned char)*scan->at) && take_word(scan);
+}
+
+/* timegm() moves a day that does not exist, such as 31 February, into another month. */
+static bool day_exists(const struct when *when)
+{
+    struct tm day = {.tm_year = when->year - 1900, .tm_mon = when->month - 1, .tm_mday = when->day};
+
+    return timegm(&day) != -1 && day.tm_mon == when->month - 1;
 }
 
 /* All of a date, or nothing of it and a time. */
@@ -264,7 +234,7 @@ static bool finish(const struct scan *scan)
     when->year = scan->year;
     when->month = scan->month;
     when->day = scan->day;
-    return when->month <= 12 && when->day <= days_in_month(when->year, when->month);
+    return day_exists(when);
 }
 
 bool when_parse(const char *string, struct when *when)
@@ -312,33 +282,17 @@ void when_print(uint64_t wall_ms, char separator, char text[WHEN_SIZE])
     add(&when, separator, &out);
 }
 
-/* The year begins in March here, so that the leap day is its last. */
-static int64_t days_from_date(int year, int month, int day)
-{
-    const int64_t shifted = month <= 2 ? year - 1 : year;
-    const int64_t of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-
-    return shifted * 365 + shifted / 4 - shifted / 100 + shifted / 400 + of_year - EPOCH_SHIFT;
-}
-
-static void put_date(int64_t days, struct when *when)
-{
-    const int64_t shifted = days + EPOCH_SHIFT;
-    const int64_t of_era = shifted % ERA_DAYS;
-    const int64_t year = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
-    const int64_t of_year = of_era - (365 * year + year / 4 - year / 100);
-    const int64_t month = (5 * of_year + 2) / 153;
-
-    when->year = (int)(year + shifted / ERA_DAYS * 400 + (month >= 10 ? 1 : 0));
-    when->month = (int)(month < 10 ? month + 3 : month - 9);
-    when->day = (int)(of_year - (153 * month + 2) / 5 + 1);
-}
-
 bool when_to_wall_ms(const struct when *when, uint64_t *wall_ms)
 {
-    const int64_t minutes = (int64_t)when->hour * 60 + when->minute - when->zone_minutes;
-    const int64_t ms = days_from_date(when->year, when->month, when->day) * DAY_MS +
-                       minutes * 60000 + (int64_t)when->second * 1000 + when->microsecond / 1000;
+    struct tm parts = {
+        .tm_year = when->year - 1900,
+        .tm_mon = when->month - 1,
+        .tm_mday = when->day,
+        .tm_hour = when->hour,
+        .tm_min = when->minute - when->zone_minutes,
+        .tm_sec = when->second,
+    };
+    const int64_t ms = (int64_t)timegm(&parts) * 1000 + when->microsecond / 1000;
 
     ASSERT(when->has_date && when->has_zone);
     *wall_ms = (uint64_t)ms;
@@ -348,17 +302,21 @@ bool when_to_wall_ms(const struct when *when, uint64_t *wall_ms)
 void when_from_wall_ms(uint64_t wall_ms, int zone_minutes, struct when *when)
 {
     const int64_t local_ms = (int64_t)wall_ms + (int64_t)zone_minutes * 60000;
-    const int64_t rest_ms = local_ms % DAY_MS;
+    const time_t seconds = local_ms / 1000;
+    struct tm parts;
+    const bool fits = gmtime_r(&seconds, &parts) != NULL;
 
-    ASSERT(local_ms >= 0); /* Only ever the clock's own time, long past 1970. */
+    ASSERT(local_ms >= 0 && fits); /* Only ever the clock's own time, long past 1970. */
     *when = (struct when){
-        .hour = (int)(rest_ms / 3600000),
-        .minute = (int)(rest_ms / 60000 % 60),
-        .second = (int)(rest_ms / 1000 % 60),
-        .microsecond = (int)(rest_ms % 1000) * 1000,
+        .year = parts.tm_year + 1900,
+        .month = parts.tm_mon + 1,
+        .day = parts.tm_mday,
+        .hour = parts.tm_hour,
+        .minute = parts.tm_min,
+        .second = parts.tm_sec,
+        .microsecond = (int)(local_ms % 1000) * 1000,
         .zone_minutes = zone_minutes,
         .has_date = true,
         .has_zone = true,
     };
-    put_date(local_ms / DAY_MS, when);
 }

@@ -1,6 +1,7 @@
 #include "conf/hba_file.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -173,13 +174,10 @@ static void add_ids(struct text *file)
 
 static uint64_t read_id(const char *digits)
 {
-    static const char hex[] = HEX_DIGITS;
-    uint64_t id = 0;
+    char id[ID_DIGITS + 1] = "";
 
-    for (size_t i = 0; i < ID_DIGITS; i++) {
-        id = (id << 4) | (uint64_t)(strchr(hex, digits[i]) - hex);
-    }
-    return id;
+    memcpy(id, digits, ID_DIGITS);
+    return strtoull(id, NULL, 16);
 }
 
 size_t hba_file_read_ids(const char *text, uint64_t *ids)

@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 
@@ -16,28 +18,12 @@ void pg_lsn_print(uint64_t lsn, char text[PG_LSN_TEXT_SIZE])
 /* One half: 1 to 8 hexadecimal digits. Returns what stands behind them, NULL if there are none. */
 static const char *parse_half(const char *text, uint32_t *half)
 {
-    uint32_t value = 0;
-    uint32_t digits = 0;
+    const size_t digits = strspn(text, "0123456789ABCDEFabcdef");
 
-    for (; digits < 9; digits++) {
-        const char c = text[digits];
-        uint32_t digit;
-
-        if (c >= '0' && c <= '9') {
-            digit = (uint32_t)(c - '0');
-        } else if (c >= 'A' && c <= 'F') {
-            digit = (uint32_t)(c - 'A') + 10;
-        } else if (c >= 'a' && c <= 'f') {
-            digit = (uint32_t)(c - 'a') + 10;
-        } else {
-            break;
-        }
-        value = (value << 4) | digit;
-    }
     if (digits == 0 || digits > 8) {
         return NULL;
     }
-    *half = value;
+    *half = (uint32_t)strtoul(text, NULL, 16);
     return &text[digits];
 }
 

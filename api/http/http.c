@@ -1,5 +1,7 @@
 #include "api/http/http.h"
 
+#include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -72,15 +74,6 @@ static bool take_line(char **at, char **line)
 
 /* The request line. */
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* Decodes "%41" in place. False if there was another '%', which stays, or a NUL, which would hide
  * the rest. */
 static bool decode(char *text)
@@ -89,14 +82,15 @@ static bool decode(char *text)
     bool clean = true;
 
     for (const char *from = text; *from != '\0'; from++) {
-        const int high = *from == '%' ? hex_digit(from[1]) : -1;
-        const int low = high < 0 ? -1 : hex_digit(from[2]);
+        const bool is_escape =
+            *from == '%' && isxdigit((unsigned char)from[1]) && isxdigit((unsigned char)from[2]);
+        const long byte = is_escape ? strtol((char[]){from[1], from[2], '\0'}, NULL, 16) : 0;
 
-        if (low < 0 || high + low == 0) {
+        if (byte == 0) {
             clean = clean && *from != '%';
             *to++ = *from;
         } else {
-            *to++ = (char)(high * 16 + low);
+            *to++ = (char)byte;
             from += 2;
         }
     }

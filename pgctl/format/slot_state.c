@@ -1,5 +1,6 @@
 #include "pgctl/format/slot_state.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -22,24 +23,15 @@
 #define FAILOVER_AT    194
 #define INVALIDATED_AT 104 /* Why, or before version 16 where; 0: it is valid. */
 
-static int digit(char c)
-{
-    static const char digits[] = "0123456789abcdef";
-    const char *at = c == '\0' ? NULL : strchr(digits, c);
-
-    return at == NULL ? -1 : (int)(at - digits);
-}
-
 static bool read_hex(const char *hex, uint8_t *bytes, uint32_t most, uint32_t *size)
 {
     for (*size = 0; *hex != '\0'; hex += 2) {
-        const int high = digit(hex[0]);
-        const int low = high < 0 ? -1 : digit(hex[1]);
+        const char digits[] = {hex[0], hex[1], '\0'};
 
-        if (low < 0 || *size == most) {
+        if (strspn(digits, "0123456789abcdef") != 2 || *size == most) {
             return false;
         }
-        bytes[(*size)++] = (uint8_t)(high * 16 + low);
+        bytes[(*size)++] = (uint8_t)strtoul(digits, NULL, 16);
     }
     return true;
 }

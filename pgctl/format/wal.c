@@ -39,18 +39,13 @@
 
 static bool parse_hex8(const char *text, uint32_t *value)
 {
-    *value = 0;
-    for (size_t i = 0; i < 8; i++) {
-        const char c = text[i];
+    char digits[9] = "";
 
-        if (c >= '0' && c <= '9') {
-            *value = (*value << 4) | (uint32_t)(c - '0');
-        } else if (c >= 'A' && c <= 'F') {
-            *value = (*value << 4) | (uint32_t)(c - 'A' + 10);
-        } else {
-            return false;
-        }
+    if (strspn(text, "0123456789ABCDEF") < 8) {
+        return false;
     }
+    memcpy(digits, text, 8);
+    *value = (uint32_t)strtoul(digits, NULL, 16);
     return true;
 }
 
