@@ -12,16 +12,19 @@ Source0:        %{name}-%{version}.tar.gz
 
 BuildRequires:  gcc
 BuildRequires:  glibc-static
+BuildRequires:  libunistring-devel
 BuildRequires:  make
 BuildRequires:  pkgconfig(gnutls)
 BuildRequires:  pkgconfig(jansson)
 BuildRequires:  pkgconfig(libcurl)
+BuildRequires:  pkgconfig(libmnl)
 BuildRequires:  pkgconfig(libpq)
 BuildRequires:  pkgconfig(libuv)
 BuildRequires:  pkgconfig(lmdb)
 BuildRequires:  (pkgconfig(msgpack-c) or pkgconfig(msgpack))
 BuildRequires:  pkgconfig(yaml-0.1)
 
+Requires:       diffutils
 Requires(pre):  shadow-utils
 # Since 4.19 rpm wants a package that provides the owner of each file. A witness has no other one.
 Provides:       group(postgres)

@@ -9,7 +9,8 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIBRARIES = ("gcc glibc-static make pkgconf-pkg-config libuv-devel lmdb-devel gnutls-devel "
-             "jansson-devel libcurl-devel libyaml-devel msgpack-devel")
+             "jansson-devel libcurl-devel libyaml-devel msgpack-devel libmnl-devel "
+             "libunistring-devel")
 DEMO = "haproxy curl findutils iproute util-linux"
 RPM = "rpm-build redhat-rpm-config"
 

@@ -6,6 +6,7 @@ below the other tests may have only that of iptables.
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -21,6 +22,10 @@ def test_a_connection_of_each_family_waits_and_goes_on(kernel, tmp_path):
         folder.mkdir(parents=True)
     for program in (shutil.which("busybox"), BUILD / "tests/vm/syn_queue"):
         shutil.copy(program, root / "bin")
+    libraries = subprocess.check_output(["ldd", root / "bin/syn_queue"], text=True)
+    for library in re.findall(r"/\S+", libraries):
+        (root / library[1:]).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(library, root / library[1:])
     for name in MODULES:
         for module in kernel.parents[1].rglob(f"{name}.ko*"):  # Some may be built in.
             shutil.copy(module, modules)

@@ -30,7 +30,7 @@ VERSIONS = {
     "13": Debian("trixie", 17, "libllvm19,libcurl3t64-gnutls,libuv1t64,libmsgpack-c2"),
 }
 SERVER = ("systemd-sysv,dbus,iproute2,procps,sudo,e2fsprogs,perl,locales,openssl,ca-certificates,"
-          "tzdata,libjansson4,liblmdb0,libyaml-0-2")
+          "tzdata,libjansson4,liblmdb0,libmnl0,libyaml-0-2")
 
 SEE_UPDATES = "cp /etc/apt/security.list /etc/apt/sources.list.d"
 FILL_CACHE = """

@@ -25,7 +25,7 @@ ROOT = pathlib.Path(__file__).parents[3]
 NAMES = ("n1", "n2", "n3")
 PROGRAMS = ("pgbaton", "pgbaton-guard", "pgbatonctl")
 PACKAGES = ("systemd-sysv,dbus,procps,python3-apt,postgresql-15,pgbackrest,libcurl3-gnutls,libuv1,"
-            "libmsgpackc2,libjansson4,liblmdb0,libyaml-0-2")
+            "libmsgpackc2,libjansson4,liblmdb0,libmnl0,libyaml-0-2")
 
 # The machines share a kernel, but Ansible and the daemon tell one boot from the next by its ID.
 BOOT_ID = """[Unit]

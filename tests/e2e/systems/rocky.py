@@ -31,7 +31,7 @@ rm /usr/sbin/policy-rc.d
 """
 
 # rpm knows nothing of what Debian has installed, so one package provides all of that. Debian 12
-# and EPEL have another name for the library of msgpack than Debian 13.
+# and RHEL 9 have other names for the libraries of msgpack and libunistring than Debian 13.
 BECOME_ROCKY = r"""
 systemctl disable apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer
 rm -r /etc/apt /etc/dpkg /etc/debian_version /etc/resolv.conf /usr/lib/apt /usr/bin/apt* \
@@ -63,6 +63,7 @@ printf '127.0.0.1 localhost\n::1 localhost\n' >/etc/hosts
 
 libraries=$(dirname /usr/lib/*/libmsgpack-c.so.2)
 ln -s libmsgpack-c.so.2 "$libraries/libmsgpackc.so.2"
+ln -s libunistring.so.5 "$libraries/libunistring.so.2"
 mkdir -p /etc/rpm /var/lib/rpm /tmp/base
 echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros
 cat >/tmp/base/base.spec <<END
@@ -73,7 +74,7 @@ Summary: The base system of an imitation
 License: BSD
 Provides: system-release = 9.7, system-release(releasever) = 9, redhat-release = 9.7
 Provides: /bin/sh, /usr/sbin/useradd, shadow-utils, systemd, firewalld, firewalld-filesystem
-Provides: rtld(GNU_HASH), libmsgpackc.so.2()(64bit)
+Provides: diffutils, rtld(GNU_HASH), libmsgpackc.so.2()(64bit), libunistring.so.2()(64bit)
 $(find "$libraries" -maxdepth 1 -type f -name '*.so*' | /usr/lib/rpm/elfdeps --provides |
     sed 's/^/Provides: /')
 %description

@@ -44,7 +44,8 @@ def base(_):
 
 
 def crb(_):
-    return [empty("glibc-static", "libuv-devel:libuv", "lmdb-devel:lmdb", "libyaml-devel:yaml-0.1")]
+    return [empty("glibc-static", "libuv-devel:libuv", "lmdb-devel:lmdb", "libyaml-devel:yaml-0.1",
+                  "libmnl-devel:libmnl", "libunistring-devel")]
 
 
 def extra(_):
