@@ -19,7 +19,7 @@
 #include "cli/options_sys.h"
 #include "cli/output/colour.h"
 #include "cli/output/colour_sys.h"
-#include "cli/output/diff.h"
+#include "cli/output/diff_sys.h"
 #include "cli/pgbouncer/hba_effects_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/restarts.h"
@@ -170,14 +170,13 @@ static void add_difference(const char *difference, struct text *out)
 
 static int show_difference(struct ctl *ctl, const char *before, const struct node *wanted)
 {
-    struct diff *diff = malloc(sizeof *diff);
     char *after = malloc(YAML_BYTES);
     char *lines = malloc(DIFFERENCE_BYTES);
     struct text text;
     struct err err;
     int status = CTL_OK;
 
-    if (diff == NULL || after == NULL || lines == NULL) {
+    if (after == NULL || lines == NULL) {
         status = ctl_error("out of memory");
         goto out;
     }
@@ -187,7 +186,10 @@ static int show_difference(struct ctl *ctl, const char *before, const struct nod
         goto out;
     }
     text_init(&text, lines, DIFFERENCE_BYTES);
-    diff_unified(diff, before, after, &text);
+    if (diff_unified(before, after, &text, &err) != STATUS_OK) {
+        status = ctl_error("could not show the difference: %s; --quiet skips it", err.text);
+        goto out;
+    }
     add_difference(lines, &ctl->text);
     status = text_overflowed(&text)
                  ? ctl_error("the difference is too long to be shown; use --quiet")
@@ -196,7 +198,6 @@ static int show_difference(struct ctl *ctl, const char *before, const struct nod
 out:
     free(lines);
     free(after);
-    free(diff);
     return status;
 }
 

@@ -5,7 +5,6 @@
 #include <time.h>
 
 #include "cli/edit.h"
-#include "cli/output/diff.h"
 #include "cli/restarts.h"
 #include "conf/effective_json.h"
 #include "conf/limits.h"
@@ -40,7 +39,6 @@ static const struct shape shapes[] = {
 static struct {
     struct tree tree;
     struct problems problems;
-    struct diff diff;
     char json[2][LIMITS_CONFIG_BYTES + 1];
     char yaml[2][TEXT_BYTES];
     char out[TEXT_BYTES];
@@ -116,8 +114,6 @@ static void do_as_edit_config(void)
     test_ok(tree_yaml_parse(&world.tree, text.data, text.length, NULL, &sides[1], &err), &err);
     assert_true(tree_equal(sides[0], tree_copy(&world.tree, sides[0])));
     text_init(&text, world.out, sizeof world.out);
-    diff_unified(&world.diff, world.yaml[0], world.yaml[0], &text);
-    diff_unified(&world.diff, world.yaml[0], world.yaml[1], &text);
     restarts_tell(sides[0], sides[1], cluster, &text);
     assert_non_null(edit_difference(&world.tree, sides[0], sides[1])->first);
 }
