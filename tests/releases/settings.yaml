@@ -86,7 +86,6 @@ a copy of the log, and the keys for notices, findings and probes:
     on_event: cat >/dev/null
     on_event_delay: 5
     vip_tickle: false
-    ctl: {force_without_quorum: true}
     postgresql: {copy_log: true}
   dcs: {accept_findings: [no_backup, "database_closed@n1:shop"], port_probe_interval: 0}
   show: [log_line_prefix]

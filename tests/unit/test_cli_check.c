@@ -661,7 +661,6 @@ static void test_a_container_gets_no_advice_for_systemd(void **state)
 
 static void test_a_pgbouncer_must_notice_a_lost_primary(void **state)
 {
-    /* The second one is what older versions of setup wrote. Its owner may have chosen it. */
     static const struct here_keepalives quick[] = {
         {true, 1, 0,    5 },
         {true, 1, 3000, 15}
@@ -682,6 +681,7 @@ static void test_a_pgbouncer_must_notice_a_lost_primary(void **state)
         check_keepalives(&fixture->check, "/run/pg", &quick[i]);
         assert_int_equal(check_worst(&fixture->check), CHECK_OK);
     }
+    (void)expect_code(fixture, "pooler_user_timeout", "note");
     for (size_t i = 0; i < ARRAY_SIZE(slow); i++) {
         begin(fixture);
         check_keepalives(&fixture->check, "/run/pg", &slow[i].found);

@@ -83,7 +83,6 @@ def test_the_help_says_when_work_counts(lab):
 
 
 @pytest.mark.parametrize("primary, words", [
-    ({}, "pgbaton before 0.7.0 does not tell"),
     ({"long_work": {"known": False}}, "no recent look"),
     ({"role": "replica"}, "no primary is known"),
     ({"long_work": {"known": True, "count": 1, "text": "of \x1b[2J"}}, r"of \x1b[2J")])
