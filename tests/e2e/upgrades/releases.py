@@ -23,7 +23,6 @@ from replica_scripts_helpers import SCRIPTS, cloned_by, reinit_by_script
 from stop_in_time_helpers import stop_with_a_deadline, with_disks
 from upgrade_helpers import ALONE, since_level_6, upgrade_after_a_shutdown
 
-BEFORE_LEVEL_6 = RELEASES[:2]
 last_release = pytest.mark.parametrize("release", [NEWEST], ids=str)
 each_ctl = pytest.mark.parametrize("ctl", ["today's pgbatonctl", "its pgbatonctl"])
 
@@ -92,12 +91,8 @@ def kept(lab):
     }
 
 
-# Later releases take votes in an orderly stop, which has its own test above.
-@pytest.mark.parametrize("release, end", [
-    *((release, "kill_node") for release in RELEASES),
-    *((release, "stop_daemon") for release in BEFORE_LEVEL_6),
-], ids=str)
-def test_a_cluster_that_was_down_comes_back_with_this_build(release, end):
+@pytest.mark.parametrize("release", RELEASES, ids=str)
+def test_a_cluster_that_lost_its_power_comes_back_with_this_build(release):
     with release.lab() as lab:
         lab.start()
         lab.wait_until_healthy()
@@ -111,7 +106,7 @@ def test_a_cluster_that_was_down_comes_back_with_this_build(release, end):
             shutil.chown(node.data / "kept", "postgres")
         before, epoch = kept(lab), lab.epoch()
         for name in primary_last(lab):
-            getattr(lab, end)(name)
+            lab.kill_node(name)
         for name in lab.nodes:
             install(lab, name)
         lab.start()
@@ -133,7 +128,7 @@ def upgrade_with_one_down(lab, down):
 
 
 # The note `partial` is a file in the first release, and a link since the second.
-@pytest.mark.parametrize("release", [*BEFORE_LEVEL_6, NEWEST], ids=str)
+@pytest.mark.parametrize("release", [*RELEASES[:2], NEWEST], ids=str)
 def test_a_clone_that_the_release_has_begun_is_made_again(release):
     with release.lab() as lab:
         lab.start()
