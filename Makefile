@@ -83,8 +83,8 @@ FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
 endif
 
-# msgpack is called msgpack-c since version 6.
-PACKAGES = libuv lmdb libpq gnutls jansson libcurl yaml-0.1 \
+# msgpack is called msgpack-c since version 6. libunistring has no file for pkg-config.
+PACKAGES = libuv lmdb libpq gnutls jansson libcurl libmnl yaml-0.1 \
 	$(shell $(PKG_CONFIG) --exists msgpack-c && echo msgpack-c || echo msgpack)
 CODE_FLAGS := -fno-omit-frame-pointer -fno-common -fstack-protector-strong
 HARDENING  := -fstack-clash-protection -fcf-protection -mbranch-protection=standard -fPIE \
@@ -106,7 +106,7 @@ $(OUT)/flags-$(notdir $(lastword $(CC))).mk: tests/lint/warnings.txt Makefile
 		printf 'FORTIFY := '; $(CC) -Werror -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -include features.h \
 			-fsyntax-only -x c /dev/null 2>/dev/null && echo 3 || echo 2; \
 		printf 'PKG_CFLAGS := %s\n' "$$($(PKG_CONFIG) --cflags $(PACKAGES))"; \
-		printf 'PKG_LIBS := %s\n' "$$($(PKG_CONFIG) --libs $(PACKAGES))"; \
+		printf 'PKG_LIBS := %s -lunistring\n' "$$($(PKG_CONFIG) --libs $(PACKAGES))"; \
 		printf 'TEST_LIBS := %s\n' "$$($(PKG_CONFIG) --libs cmocka 2>/dev/null)"; \
 		! command -v ld.gold >/dev/null || echo 'TEST_LINKER := -fuse-ld=gold'; \
 	} >$@.new
@@ -474,9 +474,12 @@ $(OUT)/tests/jepsen/hardware.so: tests/jepsen/hardware.c $(FLAGS)
 	@mkdir -p $(@D)
 	$(call say,CC) $(CC) $(filter-out -fPIE -MMD -MP,$(ALL_CFLAGS)) -fPIC -shared -o $@ $<
 
-# These run where there are no libraries either.
-$(OUT)/tests/vm/%: $(OUT)/tests/vm/%.o $(OUT)/libpgbaton.a
+# This one runs where there are no libraries either.
+$(OUT)/tests/vm/daemon: $(OUT)/tests/vm/daemon.o $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(filter-out -pie,$(ALL_LDFLAGS)) -static-pie -o $@ $^
+
+$(OUT)/tests/vm/syn_queue: $(OUT)/tests/vm/syn_queue.o $(OUT)/libpgbaton.a
+	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
 
 $(OUT)/pgbatonctl: $(OUT)/cli/main.o $(OUT)/revision.o $(OUT)/libcli.a $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) -lm
