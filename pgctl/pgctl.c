@@ -109,7 +109,8 @@ const char *pg_result_name(enum pg_result result)
 
 /*
  * Decodes one character of UTF-8 and returns how many bytes it has. A byte that is not part of
- * a valid sequence stands for itself, so that every name has a slot name.
+ * a valid sequence stands for itself, so that every name has a slot name. libunistring is
+ * stricter, and would rename the slots of some names in other encodings.
  */
 static size_t decode_character(const char *bytes, uint32_t *code)
 {

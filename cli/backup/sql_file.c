@@ -2,9 +2,9 @@
 #include "cli/backup/sql_file.h"
 
 #include <string.h>
+#include <unistr.h>
 
 #include "base/text.h"
-#include "cli/output/visible.h"
 
 #define BLANKS " \t\r\n\f\v"
 
@@ -121,17 +121,17 @@ static enum status pass(struct scanner *scanner, size_t count, bool is_comment, 
     const size_t end = scanner->at + count;
 
     while (scanner->at < end) {
-        const size_t bytes = visible_character_bytes(&scanner->sql[scanner->at], end - scanner->at);
+        const int bytes = u8_mblen((const uint8_t *)&scanner->sql[scanner->at], end - scanner->at);
 
-        if (bytes == 0 && !is_comment) {
+        if (bytes <= 0 && !is_comment) {
             return ERR(
                 err, INVALID, "line %u is not UTF-8; save the file in that encoding",
                 line_of(scanner, scanner->at));
         }
-        if (bytes == 0 && scanner->blanks) {
+        if (bytes <= 0 && scanner->blanks) {
             scanner->sql[scanner->at] = ' ';
         }
-        scanner->at += bytes == 0 ? 1 : bytes;
+        scanner->at += bytes <= 0 ? 1 : (size_t)bytes;
     }
     return STATUS_OK;
 }

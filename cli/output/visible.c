@@ -2,41 +2,10 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistr.h>
+#include <uniwidth.h>
 
 #define ESCAPE_SIZE sizeof "\\U00000000"
-
-struct range {
-    uint32_t first;
-    uint32_t last;
-};
-
-/* Controls, separators of lines, and the marks that turn the direction of the rest of a line. */
-static const struct range controls[] = {
-    {0x00,   0x1f  },
-    {0x7f,   0x9f  },
-    {0x2028, 0x202e},
-    {0x2066, 0x2069}
-};
-
-/* Accents and joiners, which share the column of the letter before them. */
-static const struct range combining[] = {
-    {0x300,  0x36f },
-    {0x200b, 0x200f},
-    {0xfe00, 0xfe0f}
-};
-
-/* Chinese, Japanese, Korean and emoji. */
-static const struct range wide[] = {
-    {0x1100,  0x115f },
-    {0x2e80,  0xa4cf },
-    {0xac00,  0xd7a3 },
-    {0xf900,  0xfaff },
-    {0xfe30,  0xfe6f },
-    {0xff01,  0xff60 },
-    {0xffe0,  0xffe6 },
-    {0x1f300, 0x1faff},
-    {0x20000, 0x3fffd}
-};
 
 /* One character of a text, or one byte that is not part of any. */
 struct character {
@@ -45,45 +14,11 @@ struct character {
     char escape[ESCAPE_SIZE]; /* "": it is shown as it is. */
 };
 
-static bool is_in(uint32_t code, const struct range ranges[], size_t count)
+/* Controls, separators of lines, and the marks that turn the direction of the rest of a line. */
+static bool is_control(ucs4_t code)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (code >= ranges[i].first && code <= ranges[i].last) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The bytes of the first character in UTF-8; 0 if there is none. */
-static size_t decode(const char *bytes, size_t length, uint32_t *code)
-{
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    const uint32_t lead = (unsigned char)bytes[0];
-    const size_t count = 2U + (lead >= 0xe0 ? 1U : 0U) + (lead >= 0xf0 ? 1U : 0U);
-
-    *code = lead;
-    if (lead < 0x80) {
-        return 1;
-    }
-    if (lead < 0xc0 || lead > 0xf4 || count > length) {
-        return 0;
-    }
-    *code = lead & (0x7fU >> count);
-    for (size_t i = 1; i < count; i++) {
-        if (((unsigned char)bytes[i] & 0xc0U) != 0x80) {
-            return 0;
-        }
-        *code = *code << 6U | ((unsigned char)bytes[i] & 0x3fU);
-    }
-    return *code < least[count] ? 0 : count;
-}
-
-size_t visible_character_bytes(const char *bytes, size_t length)
-{
-    uint32_t code = 0;
-
-    return decode(bytes, length, &code);
+    return code <= 0x1f || (code >= 0x7f && code <= 0x9f) || (code >= 0x2028 && code <= 0x202e) ||
+           (code >= 0x2066 && code <= 0x2069);
 }
 
 static void write_escape(uint32_t code, char escape[ESCAPE_SIZE])
@@ -101,21 +36,15 @@ static void write_escape(uint32_t code, char escape[ESCAPE_SIZE])
 
 static struct character first_of(const char *bytes, size_t length)
 {
-    uint32_t code = 0;
-    struct character first = {.bytes = decode(bytes, length, &code), .width = 1};
+    ucs4_t code = 0;
+    const int count = u8_mbtoucr(&code, (const uint8_t *)bytes, length);
+    struct character first = {.bytes = count < 0 ? 1 : (size_t)count};
 
-    if (first.bytes == 0) {
-        first.bytes = 1;
-        write_escape((unsigned char)bytes[0], first.escape);
-    } else if (is_in(code, controls, ARRAY_SIZE(controls))) {
-        write_escape(code, first.escape);
-    } else if (is_in(code, combining, ARRAY_SIZE(combining))) {
-        first.width = 0;
-    } else if (is_in(code, wide, ARRAY_SIZE(wide))) {
-        first.width = 2;
-    }
-    if (first.escape[0] != '\0') {
+    if (count < 0 || is_control(code)) {
+        write_escape(count < 0 ? (unsigned char)bytes[0] : code, first.escape);
         first.width = (uint32_t)strlen(first.escape);
+    } else {
+        first.width = (uint32_t)uc_width(code, "UTF-8"); /* It is negative only for controls. */
     }
     return first;
 }

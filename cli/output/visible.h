@@ -26,9 +26,6 @@ void visible_add_lines(struct text *out, const char *string);
 /* True if visible_add() changes nothing in this text. */
 bool visible_is_plain(const char *string);
 
-/* The bytes of the first character in UTF-8; 0 if there is none. `length` is at least 1. */
-size_t visible_character_bytes(const char *bytes, size_t length);
-
 /* The columns of a terminal that the result of visible_add_bytes() takes. */
 uint32_t visible_width(const char *bytes, size_t length);
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/setup/from_server_impl.h"
+#include "cli/setup/import_hba.h"
 #include "cli/setup/import_reach_sys.h"
 #include "pgfiles/hba_line.h"
 
@@ -46,30 +47,6 @@ static void squeeze_blanks(char *line)
     *end = '\0';
 }
 
-/* The first byte of a character says how many bytes from 0x80 to 0xBF follow. */
-static bool is_utf8(const char *line)
-{
-    unsigned to_follow = 0;
-
-    for (const unsigned char *at = (const unsigned char *)line; *at != '\0'; at++) {
-        const bool follows = *at >= 0x80 && *at <= 0xBF;
-
-        if (follows != (to_follow > 0) || *at == 0xC0 || *at == 0xC1 || *at > 0xF4) {
-            return false;
-        }
-        if (follows) {
-            to_follow--;
-        } else if (*at >= 0xF0) {
-            to_follow = 3;
-        } else if (*at >= 0xE0) {
-            to_follow = 2;
-        } else if (*at >= 0xC2) {
-            to_follow = 1;
-        }
-    }
-    return to_follow == 0;
-}
-
 /* True for a line that includes a file, or that takes names from one, as in "@admins". */
 static bool names_file(struct hba_span line)
 {
@@ -90,10 +67,10 @@ static int add_rule(
         return CTL_OK;
     }
     hba_join(found->span, line);
-    if (!is_utf8(line)) { /* The rule means the same without its comment. */
+    if (!import_is_utf8(line)) { /* The rule means the same without its comment. */
         line[hba_without_comment(hba_first_line(line, rest.major).span).length] = '\0';
     }
-    if (!is_utf8(line)) {
+    if (!import_is_utf8(line)) {
         return ctl_error(
             SERVER_REFUSAL "%s, line %u: the rule is not in UTF-8, as the cluster's configuration "
                            "must be; convert it, and reload",

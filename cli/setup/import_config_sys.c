@@ -51,7 +51,7 @@ static void share_prefix(struct ctl *ctl, const struct pgconf *conf, struct node
 {
     const char *prefix = node_text(tree_child(conf->parameters, "log_line_prefix"));
 
-    if (prefix != NULL && !conf->has_generated && import_is_utf8(ctl, prefix)) {
+    if (prefix != NULL && !conf->has_generated && import_is_utf8(prefix)) {
         ctl_put_text(ctl, shared, "log_line_prefix", prefix);
     }
 }

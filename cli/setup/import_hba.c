@@ -1,19 +1,15 @@
 #include "cli/setup/import_hba.h"
 
 #include <string.h>
+#include <unistr.h>
 
-#include "conf/tree_json.h"
 #include "pgfiles/hba_line.h"
 
 #define MARK "NOT UTF-8 in "
 
-bool import_is_utf8(struct ctl *ctl, const char *text)
+bool import_is_utf8(const char *text)
 {
-    const struct node *string = tree_string(&ctl->tree, text);
-    struct text json = ctl->text;
-    struct err refusal;
-
-    return string != NULL && tree_json_print(string, 0, &json, &refusal) == STATUS_OK;
+    return u8_check((const uint8_t *)text, strlen(text)) == NULL;
 }
 
 static struct node *make_item(
@@ -21,10 +17,10 @@ static struct node *make_item(
 {
     struct text marked = ctl->text;
 
-    if (!import_is_utf8(ctl, rule)) {
+    if (!import_is_utf8(rule)) {
         rule[hba_without_comment(hba_first_line(rule, major).span).length] = '\0';
     }
-    if (import_is_utf8(ctl, rule)) {
+    if (import_is_utf8(rule)) {
         return tree_string(&ctl->tree, rule);
     }
     text_addf(&marked, MARK "%s, line %u: ", file, number);

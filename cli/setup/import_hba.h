@@ -19,6 +19,6 @@ struct node *import_read_lines(struct ctl *ctl, const char *file, char *text, ui
 MUST_CHECK enum status import_check_lines(const struct node *lines, struct err *err);
 
 /* True if the configuration can hold this text. */
-bool import_is_utf8(struct ctl *ctl, const char *text);
+bool import_is_utf8(const char *text);
 
 #endif

@@ -23,6 +23,7 @@ static void test_slot_names_are_patronis(void **state)
     assert_slot("\xf0\x9f\x98\x80", "u128512"); /* outside of the first plane */
     assert_slot("x\xff", "xu0255");             /* no UTF-8 */
     assert_slot("x\xc3", "xu0195");             /* cut off */
+    assert_slot("\xed\xa1\xb0", "u55408");      /* a surrogate, which libunistring refuses */
     assert_slot("", "");
 }
 
