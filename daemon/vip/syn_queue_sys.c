@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/bytes.h"
 #include "base/ip_sys.h"
 #include "daemon/vip/netlink_sys.h"
 #include "daemon/vip/raw_packet_sys.h"
@@ -37,9 +36,10 @@
 
 /* --- The queue. --- */
 
-static void begin_message(struct netlink_request *request, uint16_t kind, uint16_t number)
+static struct nlmsghdr *begin_message(
+    struct netlink_request *request, uint16_t kind, uint16_t number)
 {
-    netlink_begin(request, (uint16_t)(NFNL_SUBSYS_QUEUE << 8 | kind), 0, AF_UNSPEC, number);
+    return netlink_begin(request, (uint16_t)(NFNL_SUBSYS_QUEUE << 8 | kind), 0, AF_UNSPEC, number);
 }
 
 static int bind_queue(int fd, uint16_t number)
@@ -47,12 +47,12 @@ static int bind_queue(int fd, uint16_t number)
     const struct nfqnl_msg_config_cmd command = {.command = NFQNL_CFG_CMD_BIND};
     const struct nfqnl_msg_config_params copy = {
         .copy_range = htonl(SYN_BYTES_MAX), .copy_mode = NFQNL_COPY_PACKET};
-    struct netlink_request request = {.size = 0};
+    struct netlink_request request = {.last = NULL};
+    struct nlmsghdr *message = begin_message(&request, NFQNL_MSG_CONFIG, number);
 
-    begin_message(&request, NFQNL_MSG_CONFIG, number);
-    netlink_add(&request, NFQA_CFG_CMD, &command, sizeof command);
-    netlink_add(&request, NFQA_CFG_PARAMS, &copy, sizeof copy);
-    netlink_add_u32(&request, NFQA_CFG_QUEUE_MAXLEN, SYN_QUEUE_PACKETS_MAX);
+    mnl_attr_put(message, NFQA_CFG_CMD, sizeof command, &command);
+    mnl_attr_put(message, NFQA_CFG_PARAMS, sizeof copy, &copy);
+    mnl_attr_put_u32(message, NFQA_CFG_QUEUE_MAXLEN, htonl(SYN_QUEUE_PACKETS_MAX));
     return netlink_ask(fd, &request);
 }
 
@@ -154,26 +154,40 @@ struct packet {
     struct syn syn;
 };
 
-static bool read_packet(const uint8_t *message, size_t size, struct packet *packet)
+static int keep_attribute(const struct nlattr *attribute, void *table)
 {
-    struct nlmsghdr head;
-    const uint8_t *data;
-    size_t data_size = 0;
+    const struct nlattr **found = table;
 
-    if (size < sizeof head) {
+    if (mnl_attr_get_type(attribute) <= NFQA_MAX) {
+        found[mnl_attr_get_type(attribute)] = attribute;
+    }
+    return MNL_CB_OK;
+}
+
+static bool has_u32(const struct nlattr *attribute)
+{
+    return attribute != NULL && mnl_attr_get_payload_len(attribute) >= sizeof(uint32_t);
+}
+
+static bool read_packet(const struct nlmsghdr *message, int size, struct packet *packet)
+{
+    const struct nlattr *found[NFQA_MAX + 1] = {NULL};
+    const struct nlattr *payload;
+
+    if (!mnl_nlmsg_ok(message, size) ||
+        message->nlmsg_type != (NFNL_SUBSYS_QUEUE << 8 | NFQNL_MSG_PACKET) ||
+        mnl_attr_parse(message, sizeof(struct nfgenmsg), keep_attribute, found) != MNL_CB_OK ||
+        !has_u32(found[NFQA_PACKET_HDR])) {
         return false;
     }
-    memcpy(&head, message, sizeof head);
-    data = netlink_find(message, size, NFQA_PACKET_HDR, &data_size);
-    if (head.nlmsg_type != (NFNL_SUBSYS_QUEUE << 8 | NFQNL_MSG_PACKET) || data == NULL ||
-        data_size < sizeof packet->id) {
-        return false;
+    *packet = (struct packet){.id = ntohl(mnl_attr_get_u32(found[NFQA_PACKET_HDR]))};
+    if (has_u32(found[NFQA_IFINDEX_INDEV])) {
+        packet->interface = ntohl(mnl_attr_get_u32(found[NFQA_IFINDEX_INDEV]));
     }
-    *packet = (struct packet){.id = get_u32(data)};
-    data = netlink_find(message, size, NFQA_IFINDEX_INDEV, &data_size);
-    packet->interface = data != NULL && data_size == sizeof packet->interface ? get_u32(data) : 0;
-    data = netlink_find(message, size, NFQA_PAYLOAD, &data_size);
-    packet->is_syn = data != NULL && syn_read(data, data_size, &packet->syn);
+    payload = found[NFQA_PAYLOAD];
+    packet->is_syn =
+        payload != NULL &&
+        syn_read(mnl_attr_get_payload(payload), mnl_attr_get_payload_len(payload), &packet->syn);
     return true;
 }
 
@@ -193,14 +207,17 @@ static uint32_t read_packets(int fd, struct packet packets[SYN_QUEUE_PACKETS_MAX
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < SYN_QUEUE_PACKETS_MAX; i++) {
-        uint8_t message[1024];
-        const ssize_t size = recv(fd, message, sizeof message, MSG_DONTWAIT);
+        union {
+            struct nlmsghdr head;
+            uint8_t bytes[NETLINK_MESSAGE_BYTES];
+        } message;
+        const ssize_t size = recv(fd, &message, sizeof message, MSG_DONTWAIT);
         struct packet next;
 
         if (size == -1) {
             break;
         }
-        if (read_packet(message, (size_t)size, &next)) {
+        if (read_packet(&message.head, (int)size, &next)) {
             const uint32_t place = find_place(packets, count, &next);
 
             packets[place] = next;
@@ -227,11 +244,11 @@ static int accept_here(const struct syn_queue *queue, const struct packet *packe
 {
     const struct nfqnl_msg_verdict_hdr verdict = {
         .verdict = htonl(NF_ACCEPT), .id = htonl(packet->id)};
-    struct netlink_request request = {.size = 0};
+    struct netlink_request request = {.last = NULL};
+    struct nlmsghdr *message = begin_message(&request, NFQNL_MSG_VERDICT, queue->number);
     int error;
 
-    begin_message(&request, NFQNL_MSG_VERDICT, queue->number);
-    netlink_add(&request, NFQA_VERDICT_HDR, &verdict, sizeof verdict);
+    mnl_attr_put(message, NFQA_VERDICT_HDR, sizeof verdict, &verdict);
     error = netlink_ask(queue->packets_fd, &request);
     return error == ENOENT ? 0 : error; /* The reload of a firewall has emptied all queues. */
 }

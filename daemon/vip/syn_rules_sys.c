@@ -59,182 +59,185 @@ static int commit(int fd, struct netlink_request *request)
 }
 
 /* Each kind of message names its table in the attribute 1. */
-static void begin_change(
+static struct nlmsghdr *begin_change(
     struct netlink_request *request, uint16_t kind, uint16_t flags, uint16_t queue)
 {
+    struct nlmsghdr *message = netlink_begin(
+        request, (uint16_t)(NFNL_SUBSYS_NFTABLES << 8 | kind), flags, NFPROTO_INET, 0);
     char table[32];
 
     text_print(table, sizeof table, "pgbaton_%u", queue);
-    netlink_begin(request, (uint16_t)(NFNL_SUBSYS_NFTABLES << 8 | kind), flags, NFPROTO_INET, 0);
-    netlink_add_text(request, NFTA_TABLE_NAME, table);
+    mnl_attr_put_strz(message, NFTA_TABLE_NAME, table);
+    return message;
 }
 
-static void add_value(struct netlink_request *request, uint16_t type, const void *data, size_t size)
+static void add_value(struct nlmsghdr *message, uint16_t type, const void *data, size_t size)
 {
-    const uint32_t nest = netlink_begin_nest(request, type);
+    struct nlattr *nest = mnl_attr_nest_start(message, type);
 
-    netlink_add(request, NFTA_DATA_VALUE, data, size);
-    netlink_end_nest(request, nest);
+    mnl_attr_put(message, NFTA_DATA_VALUE, size, data);
+    mnl_attr_nest_end(message, nest);
 }
 
 /* --- The expressions of a rule. They all work on one register. --- */
 
 struct expression {
-    uint32_t element;
-    uint32_t data;
+    struct nlattr *element;
+    struct nlattr *data;
 };
 
-static struct expression begin_expression(struct netlink_request *request, const char *name)
+static struct expression begin_expression(struct nlmsghdr *message, const char *name)
 {
-    struct expression expression = {.element = netlink_begin_nest(request, NFTA_LIST_ELEM)};
+    struct expression expression = {.element = mnl_attr_nest_start(message, NFTA_LIST_ELEM)};
 
-    netlink_add_text(request, NFTA_EXPR_NAME, name);
-    expression.data = netlink_begin_nest(request, NFTA_EXPR_DATA);
+    mnl_attr_put_strz(message, NFTA_EXPR_NAME, name);
+    expression.data = mnl_attr_nest_start(message, NFTA_EXPR_DATA);
     return expression;
 }
 
-static void end_expression(struct netlink_request *request, struct expression expression)
+static void end_expression(struct nlmsghdr *message, struct expression expression)
 {
-    netlink_end_nest(request, expression.data);
-    netlink_end_nest(request, expression.element);
+    mnl_attr_nest_end(message, expression.data);
+    mnl_attr_nest_end(message, expression.element);
 }
 
-static void load_meta(struct netlink_request *request, uint32_t key)
+static void load_meta(struct nlmsghdr *message, uint32_t key)
 {
-    const struct expression expression = begin_expression(request, "meta");
+    const struct expression expression = begin_expression(message, "meta");
 
-    netlink_add_u32(request, NFTA_META_DREG, NFT_REG_1);
-    netlink_add_u32(request, NFTA_META_KEY, key);
-    end_expression(request, expression);
+    mnl_attr_put_u32(message, NFTA_META_DREG, htonl(NFT_REG_1));
+    mnl_attr_put_u32(message, NFTA_META_KEY, htonl(key));
+    end_expression(message, expression);
 }
 
-static void load_bytes(
-    struct netlink_request *request, uint32_t header, uint32_t offset, uint32_t size)
+static void load_bytes(struct nlmsghdr *message, uint32_t header, uint32_t offset, uint32_t size)
 {
-    const struct expression expression = begin_expression(request, "payload");
+    const struct expression expression = begin_expression(message, "payload");
 
-    netlink_add_u32(request, NFTA_PAYLOAD_DREG, NFT_REG_1);
-    netlink_add_u32(request, NFTA_PAYLOAD_BASE, header);
-    netlink_add_u32(request, NFTA_PAYLOAD_OFFSET, offset);
-    netlink_add_u32(request, NFTA_PAYLOAD_LEN, size);
-    end_expression(request, expression);
+    mnl_attr_put_u32(message, NFTA_PAYLOAD_DREG, htonl(NFT_REG_1));
+    mnl_attr_put_u32(message, NFTA_PAYLOAD_BASE, htonl(header));
+    mnl_attr_put_u32(message, NFTA_PAYLOAD_OFFSET, htonl(offset));
+    mnl_attr_put_u32(message, NFTA_PAYLOAD_LEN, htonl(size));
+    end_expression(message, expression);
 }
 
-static void keep_bits(struct netlink_request *request, uint8_t mask)
+static void keep_bits(struct nlmsghdr *message, uint8_t mask)
 {
-    const struct expression expression = begin_expression(request, "bitwise");
+    const struct expression expression = begin_expression(message, "bitwise");
 
-    netlink_add_u32(request, NFTA_BITWISE_SREG, NFT_REG_1);
-    netlink_add_u32(request, NFTA_BITWISE_DREG, NFT_REG_1);
-    netlink_add_u32(request, NFTA_BITWISE_LEN, 1);
-    add_value(request, NFTA_BITWISE_MASK, &mask, 1);
-    add_value(request, NFTA_BITWISE_XOR, &(uint8_t){0}, 1);
-    end_expression(request, expression);
+    mnl_attr_put_u32(message, NFTA_BITWISE_SREG, htonl(NFT_REG_1));
+    mnl_attr_put_u32(message, NFTA_BITWISE_DREG, htonl(NFT_REG_1));
+    mnl_attr_put_u32(message, NFTA_BITWISE_LEN, htonl(1));
+    add_value(message, NFTA_BITWISE_MASK, &mask, 1);
+    add_value(message, NFTA_BITWISE_XOR, &(uint8_t){0}, 1);
+    end_expression(message, expression);
 }
 
-static void compare(struct netlink_request *request, uint32_t how, const void *data, size_t size)
+static void compare(struct nlmsghdr *message, uint32_t how, const void *data, size_t size)
 {
-    const struct expression expression = begin_expression(request, "cmp");
+    const struct expression expression = begin_expression(message, "cmp");
 
-    netlink_add_u32(request, NFTA_CMP_SREG, NFT_REG_1);
-    netlink_add_u32(request, NFTA_CMP_OP, how);
-    add_value(request, NFTA_CMP_DATA, data, size);
-    end_expression(request, expression);
+    mnl_attr_put_u32(message, NFTA_CMP_SREG, htonl(NFT_REG_1));
+    mnl_attr_put_u32(message, NFTA_CMP_OP, htonl(how));
+    add_value(message, NFTA_CMP_DATA, data, size);
+    end_expression(message, expression);
 }
 
-static void look_up_port(struct netlink_request *request)
+static void look_up_port(struct nlmsghdr *message)
 {
-    const struct expression expression = begin_expression(request, "lookup");
+    const struct expression expression = begin_expression(message, "lookup");
 
-    netlink_add_u32(request, NFTA_LOOKUP_SREG, NFT_REG_1);
-    netlink_add_text(request, NFTA_LOOKUP_SET, PORTS);
-    netlink_add_u32(request, NFTA_LOOKUP_SET_ID, PORTS_ID);
-    end_expression(request, expression);
+    mnl_attr_put_u32(message, NFTA_LOOKUP_SREG, htonl(NFT_REG_1));
+    mnl_attr_put_strz(message, NFTA_LOOKUP_SET, PORTS);
+    mnl_attr_put_u32(message, NFTA_LOOKUP_SET_ID, htonl(PORTS_ID));
+    end_expression(message, expression);
 }
 
-static void enqueue(struct netlink_request *request, uint16_t queue, enum way way)
+static void enqueue(struct nlmsghdr *message, uint16_t queue, enum way way)
 {
     const struct xt_NFQ_info_v3 target = {
         .queuenum = queue, .queues_total = 1, .flags = NFQ_FLAG_BYPASS};
     const struct expression expression =
-        begin_expression(request, way == WAY_OF_NFTABLES ? "queue" : "target");
+        begin_expression(message, way == WAY_OF_NFTABLES ? "queue" : "target");
 
     if (way == WAY_OF_NFTABLES) {
-        netlink_add_u16(request, NFTA_QUEUE_NUM, queue);
-        netlink_add_u16(request, NFTA_QUEUE_FLAGS, NFT_QUEUE_FLAG_BYPASS);
+        mnl_attr_put_u16(message, NFTA_QUEUE_NUM, htons(queue));
+        mnl_attr_put_u16(message, NFTA_QUEUE_FLAGS, htons(NFT_QUEUE_FLAG_BYPASS));
     } else {
-        netlink_add_text(request, NFTA_TARGET_NAME, "NFQUEUE");
-        netlink_add_u32(request, NFTA_TARGET_REV, 3);
-        netlink_add(request, NFTA_TARGET_INFO, &target, sizeof target);
+        mnl_attr_put_strz(message, NFTA_TARGET_NAME, "NFQUEUE");
+        mnl_attr_put_u32(message, NFTA_TARGET_REV, htonl(3));
+        mnl_attr_put(message, NFTA_TARGET_INFO, sizeof target, &target);
     }
-    end_expression(request, expression);
+    end_expression(message, expression);
 }
 
 /* --- The table. --- */
 
 /* A client on this machine may have got the floating address as its own. It could not go on
  * without that address, so it is refused at once. */
-static void match_address(struct netlink_request *request, const struct ip *address)
+static void match_address(struct nlmsghdr *message, const struct ip *address)
 {
     const bool is_v4 = ip_is_v4(address);
     const uint8_t family = is_v4 ? NFPROTO_IPV4 : NFPROTO_IPV6;
     const uint32_t size = (uint32_t)ip_plain_size(address);
     const uint32_t source = is_v4 ? SYN_V4_SOURCE : SYN_V6_SOURCE;
 
-    load_meta(request, NFT_META_NFPROTO);
-    compare(request, NFT_CMP_EQ, &family, 1);
-    load_bytes(request, NFT_PAYLOAD_NETWORK_HEADER, source + size, size);
-    compare(request, NFT_CMP_EQ, ip_plain_bytes(address), size);
-    load_bytes(request, NFT_PAYLOAD_NETWORK_HEADER, source, size);
-    compare(request, NFT_CMP_NEQ, ip_plain_bytes(address), size);
+    load_meta(message, NFT_META_NFPROTO);
+    compare(message, NFT_CMP_EQ, &family, 1);
+    load_bytes(message, NFT_PAYLOAD_NETWORK_HEADER, source + size, size);
+    compare(message, NFT_CMP_EQ, ip_plain_bytes(address), size);
+    load_bytes(message, NFT_PAYLOAD_NETWORK_HEADER, source, size);
+    compare(message, NFT_CMP_NEQ, ip_plain_bytes(address), size);
 }
 
 static void add_rule(
     struct netlink_request *request, uint16_t queue, const struct ip *address, enum way way)
 {
-    uint32_t expressions;
+    struct nlmsghdr *message =
+        begin_change(request, NFT_MSG_NEWRULE, NLM_F_CREATE | NLM_F_APPEND, queue);
+    struct nlattr *expressions;
 
-    begin_change(request, NFT_MSG_NEWRULE, NLM_F_CREATE | NLM_F_APPEND, queue);
-    netlink_add_text(request, NFTA_RULE_CHAIN, CHAIN);
-    expressions = netlink_begin_nest(request, NFTA_RULE_EXPRESSIONS);
-    match_address(request, address);
-    load_meta(request, NFT_META_L4PROTO);
-    compare(request, NFT_CMP_EQ, &(uint8_t){IPPROTO_TCP}, 1);
-    load_bytes(request, NFT_PAYLOAD_TRANSPORT_HEADER, SYN_TCP_FLAGS, 1);
-    keep_bits(request, SYN_FLAG_SYN | SYN_FLAG_ACK);
-    compare(request, NFT_CMP_EQ, &(uint8_t){SYN_FLAG_SYN}, 1);
-    load_bytes(request, NFT_PAYLOAD_TRANSPORT_HEADER, SYN_TCP_SERVER_PORT, 2);
-    look_up_port(request);
-    enqueue(request, queue, way);
-    netlink_end_nest(request, expressions);
+    mnl_attr_put_strz(message, NFTA_RULE_CHAIN, CHAIN);
+    expressions = mnl_attr_nest_start(message, NFTA_RULE_EXPRESSIONS);
+    match_address(message, address);
+    load_meta(message, NFT_META_L4PROTO);
+    compare(message, NFT_CMP_EQ, &(uint8_t){IPPROTO_TCP}, 1);
+    load_bytes(message, NFT_PAYLOAD_TRANSPORT_HEADER, SYN_TCP_FLAGS, 1);
+    keep_bits(message, SYN_FLAG_SYN | SYN_FLAG_ACK);
+    compare(message, NFT_CMP_EQ, &(uint8_t){SYN_FLAG_SYN}, 1);
+    load_bytes(message, NFT_PAYLOAD_TRANSPORT_HEADER, SYN_TCP_SERVER_PORT, 2);
+    look_up_port(message);
+    enqueue(message, queue, way);
+    mnl_attr_nest_end(message, expressions);
 }
 
 static void add_frame(struct netlink_request *request, uint16_t queue)
 {
-    uint32_t hook;
+    struct nlmsghdr *message;
+    struct nlattr *hook;
 
-    begin_change(request, NFT_MSG_NEWTABLE, NLM_F_CREATE | NLM_F_EXCL, queue);
-    netlink_add_u32(request, NFTA_TABLE_FLAGS, TABLE_HAS_OWNER);
+    message = begin_change(request, NFT_MSG_NEWTABLE, NLM_F_CREATE | NLM_F_EXCL, queue);
+    mnl_attr_put_u32(message, NFTA_TABLE_FLAGS, htonl(TABLE_HAS_OWNER));
 
-    begin_change(request, NFT_MSG_NEWSET, NLM_F_CREATE, queue);
-    netlink_add_text(request, NFTA_SET_NAME, PORTS);
-    netlink_add_u32(request, NFTA_SET_ID, PORTS_ID);
-    netlink_add_u32(request, NFTA_SET_FLAGS, NFT_SET_TIMEOUT);
-    netlink_add_u32(request, NFTA_SET_KEY_TYPE, TYPE_INET_SERVICE);
-    netlink_add_u32(request, NFTA_SET_KEY_LEN, sizeof(uint16_t));
+    message = begin_change(request, NFT_MSG_NEWSET, NLM_F_CREATE, queue);
+    mnl_attr_put_strz(message, NFTA_SET_NAME, PORTS);
+    mnl_attr_put_u32(message, NFTA_SET_ID, htonl(PORTS_ID));
+    mnl_attr_put_u32(message, NFTA_SET_FLAGS, htonl(NFT_SET_TIMEOUT));
+    mnl_attr_put_u32(message, NFTA_SET_KEY_TYPE, htonl(TYPE_INET_SERVICE));
+    mnl_attr_put_u32(message, NFTA_SET_KEY_LEN, htonl(sizeof(uint16_t)));
 
-    begin_change(request, NFT_MSG_NEWCHAIN, NLM_F_CREATE, queue);
-    netlink_add_text(request, NFTA_CHAIN_NAME, CHAIN);
-    netlink_add_text(request, NFTA_CHAIN_TYPE, "filter");
-    hook = netlink_begin_nest(request, NFTA_CHAIN_HOOK);
-    netlink_add_u32(request, NFTA_HOOK_HOOKNUM, NF_INET_PRE_ROUTING);
-    netlink_add_u32(request, NFTA_HOOK_PRIORITY, (uint32_t)PRIORITY);
-    netlink_end_nest(request, hook);
+    message = begin_change(request, NFT_MSG_NEWCHAIN, NLM_F_CREATE, queue);
+    mnl_attr_put_strz(message, NFTA_CHAIN_NAME, CHAIN);
+    mnl_attr_put_strz(message, NFTA_CHAIN_TYPE, "filter");
+    hook = mnl_attr_nest_start(message, NFTA_CHAIN_HOOK);
+    mnl_attr_put_u32(message, NFTA_HOOK_HOOKNUM, htonl(NF_INET_PRE_ROUTING));
+    mnl_attr_put_u32(message, NFTA_HOOK_PRIORITY, htonl((uint32_t)PRIORITY));
+    mnl_attr_nest_end(message, hook);
 }
 
 static int create(int fd, uint16_t queue, const struct ip addresses[], uint32_t count, enum way way)
 {
-    struct netlink_request request = {.size = 0};
+    struct netlink_request request = {.last = NULL};
 
     begin_batch(&request);
     add_frame(&request, queue);
@@ -260,29 +263,29 @@ int syn_rules_create(int fd, uint16_t queue, const struct ip addresses[], uint32
 
 int syn_rules_add_port(int fd, uint16_t queue, uint16_t port, uint64_t most_ms)
 {
-    struct netlink_request request = {.size = 0};
+    struct netlink_request request = {.last = NULL};
     const uint16_t key = htons(port);
-    uint32_t elements;
-    uint32_t element;
+    struct nlmsghdr *message;
+    struct nlattr *elements;
+    struct nlattr *element;
 
     begin_batch(&request);
-    begin_change(&request, NFT_MSG_NEWSETELEM, NLM_F_CREATE, queue);
-    netlink_add_text(&request, NFTA_SET_ELEM_LIST_SET, PORTS);
-    elements = netlink_begin_nest(&request, NFTA_SET_ELEM_LIST_ELEMENTS);
-    element = netlink_begin_nest(&request, NFTA_LIST_ELEM);
-    add_value(&request, NFTA_SET_ELEM_KEY, &key, sizeof key);
-    netlink_add_u64(&request, NFTA_SET_ELEM_TIMEOUT, most_ms);
-    netlink_end_nest(&request, element);
-    netlink_end_nest(&request, elements);
+    message = begin_change(&request, NFT_MSG_NEWSETELEM, NLM_F_CREATE, queue);
+    mnl_attr_put_strz(message, NFTA_SET_ELEM_LIST_SET, PORTS);
+    elements = mnl_attr_nest_start(message, NFTA_SET_ELEM_LIST_ELEMENTS);
+    element = mnl_attr_nest_start(message, NFTA_LIST_ELEM);
+    add_value(message, NFTA_SET_ELEM_KEY, &key, sizeof key);
+    mnl_attr_put_u64(message, NFTA_SET_ELEM_TIMEOUT, htobe64(most_ms));
+    mnl_attr_nest_end(message, element);
+    mnl_attr_nest_end(message, elements);
     return commit(fd, &request);
 }
 
 int syn_rules_flush(int fd, uint16_t queue)
 {
-    struct netlink_request request = {.size = 0};
+    struct netlink_request request = {.last = NULL};
 
     begin_batch(&request);
-    begin_change(&request, NFT_MSG_DELRULE, 0, queue);
-    netlink_add_text(&request, NFTA_RULE_CHAIN, CHAIN);
+    mnl_attr_put_strz(begin_change(&request, NFT_MSG_DELRULE, 0, queue), NFTA_RULE_CHAIN, CHAIN);
     return commit(fd, &request);
 }

@@ -233,24 +233,25 @@ bool tickle_may_be_open(const struct tickle_session *session)
 /* --- The firewall of this machine. --- */
 
 static void add_direction(
-    struct netlink_request *entry, uint16_t type, const struct ip *from, uint16_t from_port,
+    struct nlmsghdr *message, uint16_t type, const struct ip *from, uint16_t from_port,
     const struct ip *to, uint16_t to_port)
 {
-    const uint32_t tuple = netlink_begin_nest(entry, type);
-    uint32_t part = netlink_begin_nest(entry, CTA_TUPLE_IP);
+    struct nlattr *tuple = mnl_attr_nest_start(message, type);
+    struct nlattr *part = mnl_attr_nest_start(message, CTA_TUPLE_IP);
 
-    netlink_add(
-        entry, ip_is_v4(from) ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, ip_plain_bytes(from),
-        ip_plain_size(from));
-    netlink_add(
-        entry, ip_is_v4(to) ? CTA_IP_V4_DST : CTA_IP_V6_DST, ip_plain_bytes(to), ip_plain_size(to));
-    netlink_end_nest(entry, part);
-    part = netlink_begin_nest(entry, CTA_TUPLE_PROTO);
-    netlink_add(entry, CTA_PROTO_NUM, &(uint8_t){IPPROTO_TCP}, 1);
-    netlink_add_u16(entry, CTA_PROTO_SRC_PORT, from_port);
-    netlink_add_u16(entry, CTA_PROTO_DST_PORT, to_port);
-    netlink_end_nest(entry, part);
-    netlink_end_nest(entry, tuple);
+    mnl_attr_put(
+        message, ip_is_v4(from) ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, ip_plain_size(from),
+        ip_plain_bytes(from));
+    mnl_attr_put(
+        message, ip_is_v4(to) ? CTA_IP_V4_DST : CTA_IP_V6_DST, ip_plain_size(to),
+        ip_plain_bytes(to));
+    mnl_attr_nest_end(message, part);
+    part = mnl_attr_nest_start(message, CTA_TUPLE_PROTO);
+    mnl_attr_put_u8(message, CTA_PROTO_NUM, IPPROTO_TCP);
+    mnl_attr_put_u16(message, CTA_PROTO_SRC_PORT, htons(from_port));
+    mnl_attr_put_u16(message, CTA_PROTO_DST_PORT, htons(to_port));
+    mnl_attr_nest_end(message, part);
+    mnl_attr_nest_end(message, tuple);
 }
 
 /*
@@ -263,28 +264,29 @@ static int expect_answer(int fd, const struct tickle_session *session)
 {
     const uint8_t bits = IP_CT_TCP_FLAG_BE_LIBERAL | IP_CT_TCP_FLAG_CLOSE_INIT;
     const struct nf_ct_tcp_flags flags = {.flags = bits, .mask = bits};
-    struct netlink_request entry = {.size = 0};
-    uint32_t info;
-    uint32_t tcp;
+    struct netlink_request entry = {.last = NULL};
+    struct nlmsghdr *message;
+    struct nlattr *info;
+    struct nlattr *tcp;
     int error;
 
-    netlink_begin(
+    message = netlink_begin(
         &entry, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL,
         (uint8_t)family_of(&session->server), 0);
     add_direction(
-        &entry, CTA_TUPLE_ORIG, &session->client, session->client_port, &session->server,
+        message, CTA_TUPLE_ORIG, &session->client, session->client_port, &session->server,
         session->server_port);
     add_direction(
-        &entry, CTA_TUPLE_REPLY, &session->server, session->server_port, &session->client,
+        message, CTA_TUPLE_REPLY, &session->server, session->server_port, &session->client,
         session->client_port);
-    netlink_add_u32(&entry, CTA_TIMEOUT, EXPECT_S);
-    info = netlink_begin_nest(&entry, CTA_PROTOINFO);
-    tcp = netlink_begin_nest(&entry, CTA_PROTOINFO_TCP);
-    netlink_add(&entry, CTA_PROTOINFO_TCP_STATE, &(uint8_t){TCP_CONNTRACK_CLOSE}, 1);
-    netlink_add(&entry, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, &flags, sizeof flags);
-    netlink_add(&entry, CTA_PROTOINFO_TCP_FLAGS_REPLY, &flags, sizeof flags);
-    netlink_end_nest(&entry, tcp);
-    netlink_end_nest(&entry, info);
+    mnl_attr_put_u32(message, CTA_TIMEOUT, htonl(EXPECT_S));
+    info = mnl_attr_nest_start(message, CTA_PROTOINFO);
+    tcp = mnl_attr_nest_start(message, CTA_PROTOINFO_TCP);
+    mnl_attr_put_u8(message, CTA_PROTOINFO_TCP_STATE, TCP_CONNTRACK_CLOSE);
+    mnl_attr_put(message, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, sizeof flags, &flags);
+    mnl_attr_put(message, CTA_PROTOINFO_TCP_FLAGS_REPLY, sizeof flags, &flags);
+    mnl_attr_nest_end(message, tcp);
+    mnl_attr_nest_end(message, info);
     error = netlink_ask(fd, &entry);
     return error == EEXIST ? 0 : error;
 }
