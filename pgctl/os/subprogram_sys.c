@@ -4,6 +4,7 @@
 #include "pgctl/os/subprogram_sys.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,6 +24,7 @@ static const struct {
 } subprograms[] = {
     {SUBPROGRAM_RECOVER,   "watch-recovery", subprogram_recover  },
     {SUBPROGRAM_LIST_LOST, "list-lost",      subprogram_list_lost},
+    {SUBPROGRAM_RESUME,    "resume-clients", subprogram_resume   },
 };
 
 void subprogram_run_if_named(int argc, char *argv[])
@@ -38,6 +40,17 @@ void subprogram_run_if_named(int argc, char *argv[])
 void subprogram_complain(const char *verb, const char *name)
 {
     (void)fprintf(stderr, "could not %s \"%s\": %s\n", verb, name, strerror(errno));
+}
+
+bool subprogram_await_daemon_end(void)
+{
+    struct pollfd output = {.fd = STDOUT_FILENO}; /* A pipe without a reader has POLLERR. */
+
+    if (poll(&output, 1, -1) == -1) { /* No signal has a handler, so none interrupts it. */
+        subprogram_complain("wait for", "the daemon");
+        return false;
+    }
+    return true;
 }
 
 pid_t subprogram_start_child(char *const args[], int out_fd, int err_fd, int last_signal)

@@ -8,6 +8,7 @@
 #ifndef PGBATON_PGCTL_OS_SUBPROGRAM_SYS_H
 #define PGBATON_PGCTL_OS_SUBPROGRAM_SYS_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 #define SUBPROGRAM_FILE "/proc/self/exe"
@@ -28,14 +29,27 @@
  */
 #define SUBPROGRAM_LIST_LOST "--subprogram=list-lost"
 
+/*
+ * SUBPROGRAM_FILE SUBPROGRAM_RESUME <host> <port>
+ *
+ * Waits until the daemon has ended, and then sends RELOAD and RESUME to this PgBouncer. It logs in
+ * with libpq's environment variables.
+ */
+#define SUBPROGRAM_RESUME "--subprogram=resume"
+
 /* Runs the subprogram that the arguments name, and ends the process. It returns if they name none.
- * Each program that calls local_open() has to call this before anything else. */
+ * Each program that calls local_open() or pgbouncer_open() has to call this first. */
 void subprogram_run_if_named(int argc, char *argv[]);
 
 /* --- For the subprograms themselves. Each returns its exit code. --- */
 
 int subprogram_recover(const char *data_dir, char *const server[]);
 int subprogram_list_lost(const char *path, char *const dump[]);
+int subprogram_resume(const char *host, char *const port[]);
+
+/* Waits until the daemon has closed the pipe of our standard output, as it does when it dies or
+ * becomes a new program. Returns false, and says why, if it cannot wait. */
+bool subprogram_await_daemon_end(void);
 
 /* Starts a program in our process group. It gets `last_signal` if we end before it. One that cannot
  * be run says so, and ends with the code 127. Returns -1, and says why, if there is no process. */

@@ -42,6 +42,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/os/run_uv.h"
+#include "pgctl/os/subprogram_sys.h"
 #include "pgctl/pgbouncer/stuck_connections_pq.h"
 #include "pgctl/sql/login.h"
 #include "pgctl/sql/sql_uv.h"
@@ -704,7 +705,7 @@ static void on_rescuer_done(void *owner, const struct run_result *result)
     on_closed(console);
 }
 
-/* PgBouncer ends no PAUSE by itself. This shell gives RESUME when its pipe to the daemon breaks. */
+/* This child outlives the daemon, and ends the PAUSE if the daemon dies. */
 static void start_rescuer(struct console *console)
 {
     static const struct run_events rescuer_events = {.done = on_rescuer_done};
@@ -712,11 +713,10 @@ static void start_rescuer(struct console *console)
     struct run_spec spec;
 
     run_spec_init(&spec);
-    run_spec_shell(
-        &spec, "hash psql || exit; trap '' PIPE; while echo; do sleep 0.05; done; "
-               "exec psql >/dev/null 2>&1 -Xw -d pgbouncer -c RELOAD -c RESUME");
-    run_spec_arg(&spec, "--host=%s", console->host);
-    run_spec_arg(&spec, "--port=%d", (int)conf->port);
+    run_spec_arg(&spec, SUBPROGRAM_FILE);
+    run_spec_arg(&spec, SUBPROGRAM_RESUME);
+    run_spec_arg(&spec, "%s", console->host);
+    run_spec_arg(&spec, "%d", (int)conf->port);
     run_spec_env(&spec, "PGUSER=%s", conf->username == NULL ? "" : conf->username);
     run_spec_env(&spec, "PGPASSWORD=%s", conf->password == NULL ? "" : conf->password);
     run_spec_env(&spec, "PGREQUIREAUTH=" LOGIN_NOT_CLEAR);

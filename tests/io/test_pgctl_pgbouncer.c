@@ -15,6 +15,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "conf/tree.h"
+#include "pgctl/os/subprogram_sys.h"
 #include "tests/lib/postgres.h"
 #include "tests/lib/query.h"
 
@@ -403,6 +404,39 @@ static void test_the_end_lets_clients_through(void **state)
     query_run(port, "SELECT 1", NULL, 0);
 }
 
+/* Programs are started on another thread. */
+static void until_child_runs(void)
+{
+    const uint64_t since_ms = clock_boot_ms();
+    siginfo_t info;
+
+    while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == -1) {
+        run_once(since_ms, "a child runs");
+    }
+}
+
+static void test_clients_continue_if_the_daemon_is_killed_during_a_pause(void **state)
+{
+    pid_t daemon;
+    int status = 0;
+
+    close_it();
+    daemon = fork();
+    assert_int_not_equal(daemon, -1);
+    if (daemon == 0) {
+        if (uv_loop_fork(&loop) == 0 && open_one(state) == 0) {
+            pgbouncer_hold(pgbouncer, true);
+            until_held();
+            until_child_runs();
+            (void)raise(SIGKILL);
+        }
+        _exit(1);
+    }
+    assert_int_equal(waitpid(daemon, &status, 0), daemon);
+    assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
+    until_succeeded(begin("SELECT 1"));
+}
+
 /* The one before was killed, and PgBouncer is paused. */
 static void test_the_next_daemon_lets_clients_through(void **state)
 {
@@ -438,7 +472,7 @@ static void test_a_pgbouncer_that_is_gone_holds_up_nobody(void **state)
     query_run(port, "SELECT 1", NULL, 0);
 }
 
-int main(void)
+int main(int argc, char *argv[])
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_one, close_one)
     const struct CMUnitTest tests[] = {
@@ -449,9 +483,11 @@ int main(void)
         TEST(test_a_transaction_goes_on_after_a_pause_that_is_given_up),
         TEST(test_after_a_crash_clients_wait_until_pgbouncer_may_log_in_again),
         TEST(test_the_end_lets_clients_through),
+        TEST(test_clients_continue_if_the_daemon_is_killed_during_a_pause),
         TEST(test_the_next_daemon_lets_clients_through),
         TEST(test_a_pgbouncer_that_is_gone_holds_up_nobody),
     };
 
+    subprogram_run_if_named(argc, argv);
     return cmocka_run_group_tests(tests, create_all, destroy_all);
 }

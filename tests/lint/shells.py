@@ -32,8 +32,6 @@ ALLOWED = {
     # Lines of our own.
     "cli/setup/source.c": "it only writes the bootstrap command into the settings. That line prints"
                           " a sentence and fails, on a node of any release",
-    "pgctl/pgbouncer/pgbouncer_uv.c": "the rescuer must outlive the daemon, to send RESUME to a"
-                                      " PgBouncer that the daemon has left paused",
 }
 
 TOKEN = re.compile(r"""
