@@ -98,7 +98,7 @@ static void close_database(struct drops_search *search, uint64_t wall_us)
 void drops_read_page(struct drops_search *search, struct records_page page)
 {
     const uint32_t drop_kind =
-        search->major <= 14 ? RECORDS_DROP_DATABASE_UNTIL_14 : RECORDS_DROP_DATABASE;
+        search->major <= 14 ? WAL_KIND_DROP_DATABASE_UNTIL_14 : WAL_KIND_DROP_DATABASE;
 
     while (records_next(&search->records, &page)) {
         const uint32_t kind = records_kind(&search->records);
@@ -107,10 +107,10 @@ void drops_read_page(struct drops_search *search, struct records_page page)
         search->last_wall_us = u64_max(search->last_wall_us, wall_us);
         if (kind == drop_kind) {
             open_database(search);
-        } else if (kind == RECORDS_COMMIT || kind == RECORDS_COMMIT_PREPARED) {
+        } else if (kind == WAL_KIND_COMMIT || kind == WAL_KIND_COMMIT_PREPARED) {
             close_database(search, wall_us);
             end_transaction(search, true);
-        } else if (kind == RECORDS_ABORT || kind == RECORDS_ABORT_PREPARED) {
+        } else if (kind == WAL_KIND_ABORT || kind == WAL_KIND_ABORT_PREPARED) {
             end_transaction(search, false);
         } else if (search->transactions != NULL) {
             transactions_read(search->transactions, &search->records);

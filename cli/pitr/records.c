@@ -6,9 +6,6 @@
 #include "pgfiles/wal_page.h"
 
 #define PAGE_BYTES_MIN 64
-#define XID_OFFSET     4
-#define INFO_OFFSET    16 /* xl_info, and behind it xl_rmid and two bytes of 0 */
-#define ALIGNMENT      8
 #define YEAR_2000_US   UINT64_C(946684800000000)
 
 #define BLOCK_ID_MAX    32
@@ -55,16 +52,16 @@ bool records_next(struct records *records, struct records_page *page)
     if (page->at == 0) {
         enter_page(records, page);
     }
-    page->at = (page->at + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
+    page->at = (page->at + WAL_RECORD_ALIGN - 1) / WAL_RECORD_ALIGN * WAL_RECORD_ALIGN;
     if (page->at >= page->shape.page_bytes) {
         return false;
     }
     if (records->read_bytes == records->total_bytes) {
-        if (read_u32(&page->bytes[page->at]) < WAL_RECORD_BYTES_MIN) {
+        if (wal_record_read_bytes(&page->bytes[page->at]) < WAL_RECORD_BYTES_MIN) {
             return false;
         }
         records->lsn = page->lsn + page->at;
-        records->total_bytes = read_u32(&page->bytes[page->at]);
+        records->total_bytes = wal_record_read_bytes(&page->bytes[page->at]);
         records->read_bytes = 0;
     }
     count = u64_min(records->total_bytes - records->read_bytes, page->shape.page_bytes - page->at);
@@ -76,26 +73,19 @@ bool records_next(struct records *records, struct records_page *page)
     return records->read_bytes == records->total_bytes;
 }
 
-static uint32_t read_kind(const uint8_t *info)
-{
-    const uint32_t manager = info[1];
-
-    return manager << 8 | (info[0] & (manager != 0 ? 0x70U : 0xf0U));
-}
-
 uint32_t records_kind(const struct records *records)
 {
-    return read_kind(&records->bytes[INFO_OFFSET]);
+    return wal_record_read_header(records->bytes).kind;
 }
 
 uint32_t records_xid(const struct records *records)
 {
-    return read_u32(&records->bytes[XID_OFFSET]);
+    return wal_record_read_header(records->bytes).xid;
 }
 
 uint8_t records_info(const struct records *records)
 {
-    return records->bytes[INFO_OFFSET];
+    return records->bytes[WAL_RECORD_KIND_OFFSET];
 }
 
 /* The header of an image has its length, the place of its hole, and its flags. A compressed one
@@ -166,8 +156,8 @@ uint64_t records_wall_us(const struct records *records)
     const uint32_t kind = records_kind(records);
     uint64_t time_us;
 
-    if (kind != RECORDS_COMMIT && kind != RECORDS_COMMIT_PREPARED && kind != RECORDS_ABORT &&
-        kind != RECORDS_ABORT_PREPARED) {
+    if (kind != WAL_KIND_COMMIT && kind != WAL_KIND_COMMIT_PREPARED && kind != WAL_KIND_ABORT &&
+        kind != WAL_KIND_ABORT_PREPARED) {
         return 0;
     }
     if (!records_copy(
@@ -183,11 +173,12 @@ static bool may_continue_tablespace(const uint8_t *segment)
     if (wal_page_read_header(segment).rest_bytes == 0) {
         return false;
     }
-    for (uint32_t before = ALIGNMENT; before <= INFO_OFFSET; before += ALIGNMENT) {
-        const uint8_t *info = &segment[WAL_HEADER_BYTES_MAX + INFO_OFFSET - before];
+    for (uint32_t before = WAL_RECORD_ALIGN; before <= WAL_RECORD_KIND_OFFSET;
+         before += WAL_RECORD_ALIGN) {
+        const uint8_t *info = &segment[WAL_HEADER_BYTES_MAX + WAL_RECORD_KIND_OFFSET - before];
 
-        if (read_kind(info) == RECORDS_CREATE_TABLESPACE && info[2] == 0 && info[3] == 0 &&
-            info[WAL_RECORD_BYTES_MIN - INFO_OFFSET] >= HEADER_TOP_XID) {
+        if (wal_record_read_kind(info) == WAL_KIND_CREATE_TABLESPACE && info[2] == 0 &&
+            info[3] == 0 && info[WAL_RECORD_BYTES_MIN - WAL_RECORD_KIND_OFFSET] >= HEADER_TOP_XID) {
             return true;
         }
     }
@@ -218,10 +209,11 @@ bool records_may_create_tablespace(const uint8_t *segment, size_t size)
         struct records_page page = {.shape = shape, .bytes = segment + at, .lsn = lsn + at};
 
         while (records_next(&records, &page)) {
-            if (records_kind(&records) == RECORDS_CREATE_TABLESPACE) {
+            if (records_kind(&records) == WAL_KIND_CREATE_TABLESPACE) {
                 return true;
             }
         }
     }
-    return records.read_bytes > INFO_OFFSET && records_kind(&records) == RECORDS_CREATE_TABLESPACE;
+    return records.read_bytes > WAL_RECORD_KIND_OFFSET &&
+           records_kind(&records) == WAL_KIND_CREATE_TABLESPACE;
 }

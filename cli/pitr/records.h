@@ -13,26 +13,6 @@
 
 #define RECORDS_KEPT_BYTES 65536 /* Of a longer record only the beginning is kept. */
 
-/* The resource manager, and the upper bits of xl_info. */
-enum records_kind {
-    RECORDS_SHUTDOWN = 0x000,
-    RECORDS_END_OF_RECOVERY = 0x090,
-    RECORDS_COMMIT = 0x100,
-    RECORDS_ABORT = 0x120,
-    RECORDS_COMMIT_PREPARED = 0x130,
-    RECORDS_ABORT_PREPARED = 0x140,
-    RECORDS_ASSIGNMENT = 0x150,
-    RECORDS_CREATE_FILE = 0x210,
-    RECORDS_DROP_DATABASE_UNTIL_14 = 0x410,
-    RECORDS_DROP_DATABASE = 0x420,
-    RECORDS_CREATE_TABLESPACE = 0x500,
-    RECORDS_LOCK = 0x800,
-    RECORDS_DELETE = 0xa10,
-    RECORDS_UPDATE = 0xa20,
-    RECORDS_HOT_UPDATE = 0xa40,
-    RECORDS_INPLACE = 0xa70,
-};
-
 /* The file of a relation, as WAL has it. */
 struct records_file {
     uint32_t tablespace;

@@ -24,7 +24,7 @@ static bool changes_row(const struct stop_search *search)
 static void take_record(struct stop_search *search)
 {
     const uint32_t kind = records_kind(&search->records);
-    const bool commits = kind == RECORDS_COMMIT || kind == RECORDS_COMMIT_PREPARED;
+    const bool commits = kind == WAL_KIND_COMMIT || kind == WAL_KIND_COMMIT_PREPARED;
     const bool seeks_drop = search->row.file != 0;
     uint64_t wall_us = records_wall_us(&search->records);
 
@@ -36,18 +36,18 @@ static void take_record(struct stop_search *search)
         search->is_over = true;
         return;
     }
-    if (seeks_drop ? kind == RECORDS_INPLACE && changes_row(search)
-                   : kind == RECORDS_CREATE_TABLESPACE && search->before_lsn == 0) {
+    if (seeks_drop ? kind == WAL_KIND_INPLACE && changes_row(search)
+                   : kind == WAL_KIND_CREATE_TABLESPACE && search->before_lsn == 0) {
         search->before_lsn = search->last_lsn;
         search->is_dropping = search->loses_commits = false;
     } else if (commits) {
         search->loses_commits = search->before_lsn != 0;
-    } else if (kind == RECORDS_SHUTDOWN || kind == RECORDS_END_OF_RECOVERY) {
+    } else if (kind == WAL_KIND_SHUTDOWN || kind == WAL_KIND_END_OF_RECOVERY) {
         search->is_dropping = false;
     } else if (
-        (kind == RECORDS_DELETE || kind == RECORDS_ABORT) &&
+        (kind == WAL_KIND_DELETE || kind == WAL_KIND_ABORT) &&
         records_xid(&search->records) == search->row.xmax) {
-        search->is_dropping = kind == RECORDS_DELETE;
+        search->is_dropping = kind == WAL_KIND_DELETE;
     }
     search->last_lsn = search->records.lsn;
     search->last_wall_us = wall_us;

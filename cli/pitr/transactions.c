@@ -227,20 +227,20 @@ static void read_parent(struct transactions *all, const struct records *records)
 void transactions_read(struct transactions *all, const struct records *records)
 {
     switch (records_kind(records)) {
-    case RECORDS_DELETE:
+    case WAL_KIND_DELETE:
         read_row(all, records, true);
         break;
-    case RECORDS_UPDATE:
-    case RECORDS_HOT_UPDATE:
+    case WAL_KIND_UPDATE:
+    case WAL_KIND_HOT_UPDATE:
         read_row(all, records, false);
         break;
-    case RECORDS_LOCK:
+    case WAL_KIND_LOCK:
         read_lock(all, records);
         break;
-    case RECORDS_CREATE_FILE:
+    case WAL_KIND_CREATE_FILE:
         read_new_file(all, records);
         break;
-    case RECORDS_ASSIGNMENT:
+    case WAL_KIND_ASSIGNMENT:
         read_parent(all, records);
         break;
     default:

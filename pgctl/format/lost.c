@@ -1,8 +1,6 @@
 #include "pgctl/format/lost.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "backup/catalogue.h"
 #include "base/assert.h"
@@ -10,23 +8,9 @@
 #include "pgctl/format/history.h"
 #include "pgctl/format/lines.h"
 #include "pgfiles/position.h"
+#include "pgfiles/waldump.h"
 
 #define CLOCKS_MS 5000 /* The clocks of two nodes may differ by this much. */
-
-/* In "desc: COMMIT 2026-12-23 21:58:08.123456 UTC; inval msgs: ..." and in "desc: COMMIT_PREPARED
- * 742: 2026-12-23 ...". */
-static void copy_time(const char *line, char time[PG_LOST_TIME_SIZE])
-{
-    const char *year = strstr(line, " 20");
-    size_t length;
-
-    if (year != NULL) {
-        length = strspn(year + 1, "0123456789-:. UTC"); /* It may be in a name that a user chose. */
-        length = length < PG_LOST_TIME_SIZE ? length : PG_LOST_TIME_SIZE - 1;
-        memcpy(time, year + 1, length);
-        time[length] = '\0';
-    }
-}
 
 static void add(struct lost_xids *list, uint32_t xid)
 {
@@ -47,47 +31,39 @@ static bool take(struct lost_xids *list, uint32_t xid)
     return false;
 }
 
-/* True for "<words> 742: ..." if that transaction was counted when it was prepared. */
-static bool ends_prepared(struct lost_own *own, const char *desc, const char *words)
-{
-    return text_starts_with(desc, words) &&
-           take(&own->prepared, (uint32_t)strtoul(&desc[strlen(words)], NULL, 10));
-}
-
 void lost_count_line(struct pg_lost_wal *lost, struct lost_own *own, const char *line)
 {
-    /* Only the first counts: users choose the names of prepared transactions, which come later. */
-    const char *desc = strstr(line, "desc: ");
-    const char *tx = strstr(line, "tx: ");
-    uint32_t xid;
+    struct waldump_record record;
 
-    if (desc == NULL || tx == NULL) {
+    if (!waldump_read_line(line, &record)) {
         return;
     }
-    xid = (uint32_t)strtoul(&tx[strlen("tx: ")], NULL, 10);
     own->is_complete = own->is_complete || text_starts_with(line, "rmgr: Transaction");
-    if (!own->is_complete && text_starts_with(desc, LOST_OWN_MESSAGE)) {
-        add(&own->daemon, xid);
+    if (!own->is_complete && text_starts_with(record.description, LOST_OWN_MESSAGE)) {
+        add(&own->daemon, record.xid);
     }
     /* The daemon rolls its message back, and commits the transaction around it, which has got the
      * ID before. If another one came between, its commit is left out, and the daemon's counts. */
-    if (text_starts_with(desc, "desc: ABORT ") && take(&own->daemon, xid)) {
-        add(&own->daemon, xid - 1);
+    if (record.kind == WAL_KIND_ABORT && take(&own->daemon, record.xid)) {
+        add(&own->daemon, record.xid - 1);
     }
-    if (ends_prepared(own, desc, "desc: ABORT_PREPARED ")) {
+    /* A prepared transaction was counted when it was prepared. */
+    if (record.kind == WAL_KIND_ABORT_PREPARED && take(&own->prepared, record.prepared_xid)) {
         lost->transactions--;
     }
-    if (text_starts_with(desc, "desc: PREPARE")) {
-        add(&own->prepared, xid);
+    if (record.kind == WAL_KIND_PREPARE) {
+        add(&own->prepared, record.xid);
     } else if (
-        !text_starts_with(desc, "desc: COMMIT") || take(&own->daemon, xid) ||
-        ends_prepared(own, desc, "desc: COMMIT_PREPARED ")) {
+        (record.kind != WAL_KIND_COMMIT && record.kind != WAL_KIND_COMMIT_PREPARED) ||
+        take(&own->daemon, record.xid) || take(&own->prepared, record.prepared_xid)) {
         return;
     }
     lost->transactions++;
-    copy_time(desc, lost->last_commit);
-    if (lost->transactions == 1) {
-        copy_time(desc, lost->first_commit);
+    if (record.time[0] != '\0') {
+        text_copy_cut(lost->last_commit, sizeof lost->last_commit, record.time);
+    }
+    if (lost->transactions == 1 && record.time[0] != '\0') {
+        text_copy_cut(lost->first_commit, sizeof lost->first_commit, record.time);
     }
 }
 

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "pgfiles/wal_page.h"
+#include "pgfiles/wal_record.h"
 
 /* Turns a name like "000000010000000000000003" into the timeline and the first LSN. False if it
  * is not such a name. */
@@ -47,9 +47,6 @@ void wal_file_print(
  * each page begins with a header, and the end is padded to 8 bytes.
  */
 uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape);
-
-#define WAL_RECORD_BYTES_MIN 24         /* A record with only a header. */
-#define WAL_RECORD_BYTES_MAX 1073741824 /* PostgreSQL does not make longer records. */
 
 /*
  * Where the next record begins. A record without content is special: it leaves the rest of its
@@ -126,7 +123,7 @@ static inline bool wal_search_has_file_copy(const struct wal_search *search)
 }
 
 /* Give it the pages in their order. False if this one has no WAL of `page_lsn`: then the rest of
- * its segment has none either. The layout is that of XLogRecord. */
+ * its segment has none either. */
 MUST_CHECK bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t page_lsn);
 
 /* True if the record that ends at `end_lsn` is the checkpoint of a shutdown. `pages` has the page

@@ -2,66 +2,40 @@
 
 #include <string.h>
 
-#include "base/bytes.h"
 #include "base/number.h"
 #include "pgfiles/position.h"
-#include "pgfiles/wal_page.h"
-
-#define RECORD_PREVIOUS_OFFSET 8    /* xl_prev */
-#define RECORD_KIND_OFFSET     16   /* xl_info */
-#define RECORD_MANAGER_OFFSET  17   /* xl_rmid */
-#define RECORD_CRC_OFFSET      20   /* xl_crc */
-#define MANAGER_TRANSACTION    1    /* RM_XACT_ID */
-#define KIND_MASK              0x70 /* XLOG_XACT_OPMASK */
-#define KIND_COMMIT            0    /* XLOG_XACT_COMMIT */
-
-/* WAL has the byte order of its machine. */
-static uint32_t read_word(const uint8_t *bytes)
-{
-    uint32_t word;
-
-    memcpy(&word, bytes, sizeof word);
-    return word;
-}
+#include "pgfiles/wal_record.h"
 
 bool wal_page_is_used(const uint8_t *page, uint64_t lsn, uint32_t size_bytes)
 {
     return size_bytes > WAL_HEADER_BYTES_MAX && wal_page_read_header(page).lsn == lsn;
 }
 
-static bool matches_checksum(const uint8_t *record, uint32_t bytes)
-{
-    const uint32_t crc = crc32c(0, &record[WAL_RECORD_BYTES_MIN], bytes - WAL_RECORD_BYTES_MIN);
-
-    return crc32c(crc, record, RECORD_CRC_OFFSET) == read_word(&record[RECORD_CRC_OFFSET]);
-}
-
 bool wal_has_no_predecessor(const uint8_t *segment, uint64_t lsn, uint32_t size_bytes)
 {
-    static const uint8_t none[sizeof(uint64_t)] = {0};
     const uint8_t *record = &segment[WAL_HEADER_BYTES_MAX];
-    uint32_t bytes;
+    struct wal_record_header header;
 
     if (size_bytes < WAL_HEADER_BYTES_MAX + WAL_RECORD_BYTES_MIN ||
         !wal_page_is_used(segment, lsn, size_bytes) ||
         wal_page_read_header(segment).rest_bytes != 0) {
         return false;
     }
-    bytes = read_word(record);
-    return bytes >= WAL_RECORD_BYTES_MIN && bytes <= size_bytes - WAL_HEADER_BYTES_MAX &&
-           memcmp(&record[RECORD_PREVIOUS_OFFSET], none, sizeof none) == 0 &&
-           matches_checksum(record, bytes);
+    header = wal_record_read_header(record);
+    return header.total_bytes >= WAL_RECORD_BYTES_MIN &&
+           header.total_bytes <= size_bytes - WAL_HEADER_BYTES_MAX && header.previous_lsn == 0 &&
+           wal_record_matches_checksum(record);
 }
 
 /* Another record begins behind the same one. It may be too long for a look at its checksum, but
  * damage would not spare the field between these two. */
 static bool is_rival(const uint8_t *record, const uint8_t *other)
 {
-    return read_word(record) != read_word(other) &&
-           memcmp(
-               &record[RECORD_PREVIOUS_OFFSET], &other[RECORD_PREVIOUS_OFFSET], sizeof(uint64_t)) ==
-               0 &&
-           read_word(&record[RECORD_CRC_OFFSET]) != read_word(&other[RECORD_CRC_OFFSET]);
+    const struct wal_record_header a = wal_record_read_header(record);
+    const struct wal_record_header b = wal_record_read_header(other);
+
+    return a.total_bytes != b.total_bytes && a.previous_lsn == b.previous_lsn &&
+           a.checksum != b.checksum;
 }
 
 /* Where `page` has its first record that `other` lacks; 0: it has none. */
@@ -77,17 +51,16 @@ static uint64_t find_own_record(
     }
     for (bytes = wal_page_read_header(page).rest_bytes; bytes < size_bytes;) {
         at = wal_record_end(page_lsn + at, bytes, comparison->shape) - page_lsn;
-        bytes = at + WAL_RECORD_BYTES_MIN <= size_bytes ? read_word(&page[at]) : 0;
+        bytes = at + WAL_RECORD_BYTES_MIN <= size_bytes ? wal_record_read_bytes(&page[at]) : 0;
         if (bytes < WAL_RECORD_BYTES_MIN || at + bytes > size_bytes ||
-            !matches_checksum(&page[at], bytes)) {
+            !wal_record_matches_checksum(&page[at])) {
             break;
         }
         if (memcmp(&page[at], &other[at], bytes) != 0) {
             return at;
         }
         comparison->shares_record = true;
-        comparison->shares_commit |= page[at + RECORD_MANAGER_OFFSET] == MANAGER_TRANSACTION &&
-                                     (page[at + RECORD_KIND_OFFSET] & KIND_MASK) == KIND_COMMIT;
+        comparison->shares_commit |= wal_record_read_header(&page[at]).kind == WAL_KIND_COMMIT;
     }
     return 0;
 }

@@ -66,14 +66,14 @@ static uint32_t count_drops(uint32_t major)
 static void test_only_commits_that_remove_files_are_found(void **state)
 {
     const uint64_t lsn =
-        ADD(RECORDS_COMMIT | WITH_PARTS, 1, 5, 0, 7, SHOP, 1663, 1, 99, 2, 1663, SHOP, 8, 1663,
+        ADD(WAL_KIND_COMMIT | WITH_PARTS, 1, 5, 0, 7, SHOP, 1663, 1, 99, 2, 1663, SHOP, 8, 1663,
             SHOP, 9);
 
     (void)state;
-    ADD(RECORDS_COMMIT, 2, 6, 0);
-    ADD(RECORDS_COMMIT | WITH_PARTS, 3, 6, 0, 1, SHOP, 1663);
-    ADD(RECORDS_ABORT | WITH_PARTS, 4, 6, 0, 4, 1, 1663, SHOP, 8);
-    ADD(RECORDS_COMMIT_PREPARED | WITH_PARTS, 0, 7, 0, 4, 1, 1663, SHOP + 1, 8);
+    ADD(WAL_KIND_COMMIT, 2, 6, 0);
+    ADD(WAL_KIND_COMMIT | WITH_PARTS, 3, 6, 0, 1, SHOP, 1663);
+    ADD(WAL_KIND_ABORT | WITH_PARTS, 4, 6, 0, 4, 1, 1663, SHOP, 8);
+    ADD(WAL_KIND_COMMIT_PREPARED | WITH_PARTS, 0, 7, 0, 4, 1, 1663, SHOP + 1, 8);
     assert_int_equal(count_drops(15), 2);
     assert_int_equal(found[0].lsn, lsn);
     assert_int_equal(found[0].wall_us, YEAR_2000_US + 5);
@@ -87,7 +87,7 @@ static void test_a_commit_with_too_many_subtransactions_is_still_found(void **st
     static const uint32_t data[20010] = {5, 0, 7, SHOP, 1663, 20000, [20006] = 1};
 
     (void)state;
-    add(RECORDS_COMMIT | WITH_PARTS, 1, data, sizeof data);
+    add(WAL_KIND_COMMIT | WITH_PARTS, 1, data, sizeof data);
     assert_int_equal(count_drops(15), 1);
     assert_int_equal(found[0].kind, DROP_UNREAD);
     assert_int_equal(found[0].database, SHOP);
@@ -95,13 +95,13 @@ static void test_a_commit_with_too_many_subtransactions_is_still_found(void **st
 
 static void test_a_database_has_the_place_of_its_drop_and_the_time_of_its_commit(void **state)
 {
-    const uint64_t lsn = ADD(RECORDS_DROP_DATABASE, 1, SHOP, 1, 1663);
+    const uint64_t lsn = ADD(WAL_KIND_DROP_DATABASE, 1, SHOP, 1, 1663);
 
     (void)state;
-    ADD(RECORDS_DROP_DATABASE, 0, SHOP + 1, 1, 1663);
-    ADD(RECORDS_DROP_DATABASE_UNTIL_14, 2, SHOP + 2, 1, 1663);
-    ADD(RECORDS_COMMIT, 2, 5, 0);
-    ADD(RECORDS_COMMIT, 1, 6, 0);
+    ADD(WAL_KIND_DROP_DATABASE, 0, SHOP + 1, 1, 1663);
+    ADD(WAL_KIND_DROP_DATABASE_UNTIL_14, 2, SHOP + 2, 1, 1663);
+    ADD(WAL_KIND_COMMIT, 2, 5, 0);
+    ADD(WAL_KIND_COMMIT, 1, 6, 0);
     assert_int_equal(count_drops(15), 1);
     assert_int_equal(found[0].kind, DROP_DATABASE);
     assert_int_equal(found[0].lsn, lsn);
@@ -114,7 +114,7 @@ static void test_each_database_is_found_even_without_its_commit(void **state)
 {
     (void)state;
     for (uint32_t xid = 1; xid <= DROPS_OPEN_MAX + 1; xid++) {
-        ADD(RECORDS_DROP_DATABASE, xid, SHOP, 1, 1663);
+        ADD(WAL_KIND_DROP_DATABASE, xid, SHOP, 1, 1663);
     }
     assert_int_equal(count_drops(15), DROPS_OPEN_MAX + 1);
 }

@@ -80,14 +80,14 @@ static void change(
 
 static void delete_row(uint32_t xid)
 {
-    change(RECORDS_DELETE, xid, (struct records_file){SPACE, SHOP, ORDERS}, 0, 0);
+    change(WAL_KIND_DELETE, xid, (struct records_file){SPACE, SHOP, ORDERS}, 0, 0);
 }
 
 static struct transaction end(uint32_t xid, const uint32_t *data, uint32_t size)
 {
     struct commit commit;
 
-    begin_record(RECORDS_COMMIT | WITH_PARTS, xid);
+    begin_record(WAL_KIND_COMMIT | WITH_PARTS, xid);
     end_record(data, size);
     commit = commit_read(&records, all.major);
     return transactions_end(&all, &records, &commit);
@@ -99,15 +99,15 @@ static void test_only_rows_of_the_tables_files_count(void **state)
     struct transaction sum;
 
     (void)state;
-    change(RECORDS_DELETE, 5, own, 0x05, 0);
-    change(RECORDS_DELETE, 5, own, 0, 0x08);
-    change(RECORDS_DELETE, 5, own, 0, 0x10);
-    change(RECORDS_HOT_UPDATE, 5, (struct records_file){SPACE, SHOP, ORDERS + 9}, 0, 0);
-    change(RECORDS_UPDATE, 5, (struct records_file){SPACE + 1, SHOP, ORDERS + 9}, 0, 0);
-    change(RECORDS_UPDATE, 5, (struct records_file){SPACE, SHOP + 1, ORDERS}, 0, 0);
-    change(RECORDS_UPDATE, 5, (struct records_file){SPACE, SHOP, ORDERS + 1}, 0, 0);
+    change(WAL_KIND_DELETE, 5, own, 0x05, 0);
+    change(WAL_KIND_DELETE, 5, own, 0, 0x08);
+    change(WAL_KIND_DELETE, 5, own, 0, 0x10);
+    change(WAL_KIND_HOT_UPDATE, 5, (struct records_file){SPACE, SHOP, ORDERS + 9}, 0, 0);
+    change(WAL_KIND_UPDATE, 5, (struct records_file){SPACE + 1, SHOP, ORDERS + 9}, 0, 0);
+    change(WAL_KIND_UPDATE, 5, (struct records_file){SPACE, SHOP + 1, ORDERS}, 0, 0);
+    change(WAL_KIND_UPDATE, 5, (struct records_file){SPACE, SHOP, ORDERS + 1}, 0, 0);
     all.major = 14;
-    change(RECORDS_DELETE, 5, own, 0x03, 0);
+    change(WAL_KIND_DELETE, 5, own, 0x03, 0);
     sum = end(5, WORDS(0, 0, 0));
     assert_int_equal(sum.deleted, 2);
     assert_int_equal(sum.updated, 2);
@@ -134,8 +134,8 @@ static void test_ended_transactions_leave_nothing_behind(void **state)
 
         if (i <= 10 * TRANSACTIONS_SLOTS) {
             delete_row(xid);
-            feed(RECORDS_LOCK, xid, WORDS(1, xid, SHOP, ORDERS));
-            feed(RECORDS_LOCK, 0, WORDS(1, xid + 1, SHOP, ORDERS));
+            feed(WAL_KIND_LOCK, xid, WORDS(1, xid, SHOP, ORDERS));
+            feed(WAL_KIND_LOCK, 0, WORDS(1, xid + 1, SHOP, ORDERS));
         }
         if (i > open_count) {
             const uint32_t old = i - open_count;
@@ -162,7 +162,7 @@ static void test_more_subtransactions_than_slots_give_a_rough_count(void **state
     for (uint32_t i = 0; i < COUNT; i++) {
         commit[4 + i] = assignment[2 + i % 64] = 6 + i;
         if (i % 64 == 63) {
-            feed(RECORDS_ASSIGNMENT, 6 + i, assignment, sizeof assignment);
+            feed(WAL_KIND_ASSIGNMENT, 6 + i, assignment, sizeof assignment);
         }
         delete_row(6 + i);
     }

@@ -11,6 +11,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgfiles/waldump.h"
 
 static void prepare(const struct backup_task *task, struct run_spec *spec)
 {
@@ -175,23 +176,16 @@ static void remove_directory(struct backup_task *task)
     (void)start_call(task, &call, &events);
 }
 
-/* A line has "desc: COMMIT 2026-03-01 02:04:11.250 UTC", or "desc: COMMIT_PREPARED 735: 2026-...".
- */
 static void read_record(struct backup_task *task, const char *line)
 {
-    const char *commit = strstr(line, "desc: COMMIT");
-    const char *dash = commit == NULL ? NULL : strchr(commit, '-');
-    char time[WHEN_SIZE];
+    struct waldump_record record;
     struct when when;
     uint64_t wall_ms = 0;
 
-    if (dash == NULL) {
-        return;
-    }
-    text_print(
-        time, sizeof time, "%.*s UTC", (int)strlen("YYYY-MM-DD hh:mm:ss"), dash - strlen("YYYY"));
-    if (when_parse(time, &when) && when.has_date && when_to_wall_ms(&when, &wall_ms)) {
-        task->result.commit_wall_ms = wall_ms;
+    if (waldump_read_line(line, &record) &&
+        (record.kind == WAL_KIND_COMMIT || record.kind == WAL_KIND_COMMIT_PREPARED) &&
+        when_parse(record.time, &when) && when.has_date && when_to_wall_ms(&when, &wall_ms)) {
+        task->result.commit_wall_ms = wall_ms - wall_ms % 1000;
     }
 }
 
