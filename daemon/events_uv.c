@@ -1,6 +1,5 @@
 #include "daemon/events_uv.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,6 +8,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/time.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/on_event_uv.h"
@@ -224,7 +224,7 @@ static void offer_reports(struct events *events)
     for (uint32_t i = 0; i < count; i++) {
         char directory[sizeof daemon->data_dir + PG_NAME_SIZE + 8];
 
-        (void)snprintf(
+        path_print(
             directory, sizeof directory, "%s%s/%s",
             reports[i].is_spare ? daemon->data_dir : daemon->conf.conf.postgresql.data_dir,
             reports[i].is_spare ? "/lost" : ".lost", reports[i].name);
@@ -300,7 +300,7 @@ void events_open(struct daemon *daemon)
 
     ASSERT(events != NULL);
     events->daemon = daemon;
-    (void)snprintf(events->path, sizeof events->path, "%s/" EVENT_FILE_NAME, daemon->data_dir);
+    path_print(events->path, sizeof events->path, "%s/" EVENT_FILE_NAME, daemon->data_dir);
     events->teller = (struct teller){.daemon = daemon, .store = &events->recorder.store};
     load(events);
     act_set_sink(on_act, events);

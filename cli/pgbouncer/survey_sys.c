@@ -9,6 +9,7 @@
 #include "base/file_sys.h"
 #include "base/ip_sys.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/run_sys.h"
@@ -280,7 +281,7 @@ static void take_path(const struct pooling *job, const char *path, char out[THIS
     if (path[0] == '/' || path[0] == '\0') {
         text_copy_cut(out, THIS_NODE_PATH_SIZE, path);
     } else {
-        text_print(out, THIS_NODE_PATH_SIZE, "%s/%s", job->node.postgresql.data_dir, path);
+        path_print(out, THIS_NODE_PATH_SIZE, "%s/%s", job->node.postgresql.data_dir, path);
     }
 }
 

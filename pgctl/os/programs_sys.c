@@ -41,7 +41,7 @@ static void follow_link(const char *postgres, char *dir, size_t size)
     char *real;
     char *slash;
 
-    (void)snprintf(link, sizeof link, "%s/%s", dir, postgres); /* It fits: it was found. */
+    path_print(link, sizeof link, "%s/%s", dir, postgres);
     real = realpath(link, NULL);
     slash = real == NULL ? NULL : strrchr(real, '/');
     if (slash != NULL && (size_t)(slash - real) < size) {

@@ -17,6 +17,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "pgctl/datadir/files_conf_sys.h"
@@ -75,7 +76,7 @@ void local_dismiss_guard(struct local *local)
 
     /* `pg_ctl stop` returns before the last process is gone. Until then the guard refuses to end,
      * and would keep the floating address of a pause for good. */
-    text_print(path, sizeof path, "%s/postmaster.pid", local->files.data_dir);
+    path_print(path, sizeof path, "%s/postmaster.pid", local->files.data_dir);
     if (local->is_free && local->conf->vip != NULL && local->status.phase != GUARD_PHASE_IDLE &&
         !file_exists(path) && guard_client_address(&local->guard, &none) == 0) {
         log_warning("the guard could not be told to remove the floating address");
