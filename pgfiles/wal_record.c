@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 
 #define XID_OFFSET      4  /* xl_xid */
@@ -47,4 +48,39 @@ bool wal_record_matches_checksum(const uint8_t *record)
         crc32c(0, &record[WAL_RECORD_BYTES_MIN], header.total_bytes - WAL_RECORD_BYTES_MIN);
 
     return crc32c(crc, record, CHECKSUM_OFFSET) == header.checksum;
+}
+
+uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape)
+{
+    return end_lsn + (end_lsn % shape.page_bytes == 0 ? wal_page_header_bytes(end_lsn, shape) : 0);
+}
+
+uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape)
+{
+    uint64_t left = total_bytes;
+    uint64_t end = lsn;
+
+    ASSERT(shape.page_bytes > WAL_HEADER_BYTES_MAX);
+    while (true) {
+        const uint64_t room = shape.page_bytes - end % shape.page_bytes;
+
+        if (left <= room) {
+            end += left;
+            break;
+        }
+        left -= room;
+        end += room;
+        end += wal_page_header_bytes(end, shape);
+    }
+    return (end + WAL_RECORD_ALIGN - 1) / WAL_RECORD_ALIGN * WAL_RECORD_ALIGN;
+}
+
+uint64_t wal_record_next(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape)
+{
+    const uint64_t end = wal_record_end(lsn, total_bytes, shape);
+
+    if (total_bytes > WAL_RECORD_BYTES_MIN) {
+        return end;
+    }
+    return (end + shape.segment_bytes - 1) / shape.segment_bytes * shape.segment_bytes;
 }

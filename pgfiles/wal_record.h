@@ -1,5 +1,5 @@
 /*
- * pgfiles/wal_record.h - reads the header of a WAL record.
+ * pgfiles/wal_record.h - reads the header of a WAL record, and finds where a record ends.
  *
  * The layout is that of XLogRecord. WAL has the byte order of its machine.
  */
@@ -58,5 +58,20 @@ uint32_t wal_record_read_kind(const uint8_t *field);
 
 /* `record` is whole, and has no header of a page in it. */
 bool wal_record_matches_checksum(const uint8_t *record);
+
+/*
+ * The LSN after a record that begins at `lsn` and is `total_bytes` long. A record may cross pages,
+ * each page begins with a header, and the end is padded to 8 bytes.
+ */
+uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape);
+
+/*
+ * Where the next record begins. A record without content is special: it leaves the rest of its
+ * segment unused.
+ */
+uint64_t wal_record_next(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape);
+
+/* Where the record begins that follows one that ends at `end_lsn`: behind the header of a page. */
+uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape);
 
 #endif

@@ -10,22 +10,12 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "pgfiles/position.h"
-#include "pgfiles/wal_page.h"
+#include "pgfiles/wal_record.h"
 
-#define RECORD_ALIGN        8
 #define SEGMENT_NAME_LENGTH 24
 
-#define RECORD_KIND_OFFSET 16   /* xl_info, and behind it xl_rmid */
-#define KIND_MASK          0xf0 /* XLR_RMGR_INFO_MASK */
-#define KIND_FILE_COPY     0    /* XLOG_DBASE_CREATE_FILE_COPY; up to 14 XLOG_DBASE_CREATE */
-#define MANAGER_DATABASE   4    /* RM_DBASE_ID */
-#define KIND_SHUTDOWN      0    /* XLOG_CHECKPOINT_SHUTDOWN */
-#define KIND_BACKUP_END    0x50 /* XLOG_BACKUP_END */
-#define BACKUP_END_BYTES   34
-#define MANAGER_XLOG       0 /* RM_XLOG_ID */
+#define BACKUP_END_BYTES 34
 
-#define KIND_DROP_UP_TO_14 0x10 /* XLOG_DBASE_DROP */
-#define KIND_DROP          0x20
 #define PAGE_MAGIC_OF_15   0xD110 /* XLOG_PAGE_MAGIC, which grows with the versions. */
 #define DATA_ID_OFFSET     24
 #define DATA_ID_SHORT      255 /* XLR_BLOCK_ID_DATA_SHORT */
@@ -117,11 +107,6 @@ void wal_segment_print(
         (uint32_t)(lsn >> 32), low / shape.segment_bytes);
 }
 
-uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape)
-{
-    return end_lsn + (end_lsn % shape.page_bytes == 0 ? wal_page_header_bytes(end_lsn, shape) : 0);
-}
-
 bool wal_file_parse(const char *name, struct wal_shape shape, uint32_t *timeline, uint64_t *lsn)
 {
     char segment[WAL_SEGMENT_NAME_SIZE];
@@ -144,26 +129,6 @@ void wal_file_print(
     }
 }
 
-uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape)
-{
-    uint64_t left = total_bytes;
-    uint64_t end = lsn;
-
-    ASSERT(shape.page_bytes > WAL_HEADER_BYTES_MAX);
-    while (true) {
-        const uint64_t room = shape.page_bytes - end % shape.page_bytes;
-
-        if (left <= room) {
-            end += left;
-            break;
-        }
-        left -= room;
-        end += room;
-        end += wal_page_header_bytes(end, shape);
-    }
-    return (end + RECORD_ALIGN - 1) / RECORD_ALIGN * RECORD_ALIGN;
-}
-
 /* The LSN that begins at `text`, whatever follows it. */
 static bool lsn_at(const char *text, uint64_t *lsn)
 {
@@ -176,16 +141,6 @@ static bool lsn_at(const char *text, uint64_t *lsn)
     memcpy(copy, text, length);
     copy[length] = '\0';
     return pg_lsn_parse(copy, lsn);
-}
-
-uint64_t wal_record_next(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape)
-{
-    const uint64_t end = wal_record_end(lsn, total_bytes, shape);
-
-    if (total_bytes > WAL_RECORD_BYTES_MIN) {
-        return end;
-    }
-    return (end + shape.segment_bytes - 1) / shape.segment_bytes * shape.segment_bytes;
 }
 
 /* A segment that is missing: WAL ends where the one before it does. */
@@ -241,7 +196,7 @@ bool wal_page_find_end(
     }
     lsn = wal_record_end(first_lsn, bytes, shape);
     while (lsn < next_page_lsn) {
-        memcpy(&bytes, &page[lsn - page_lsn], sizeof bytes);
+        bytes = wal_record_read_bytes(&page[lsn - page_lsn]);
         if (wal_record_next(lsn, bytes, shape) > limit_lsn) {
             break;
         }
@@ -256,7 +211,7 @@ static void look_at_kind(struct wal_search *search, const uint8_t *page, uint64_
     const uint64_t at = search->kind_lsn - page_lsn;
 
     if (search->kind_lsn > page_lsn && at < search->shape.page_bytes &&
-        (page[at] & KIND_MASK) == KIND_FILE_COPY && page[at + 1] == MANAGER_DATABASE &&
+        wal_record_read_kind(&page[at]) == WAL_KIND_COPY_DATABASE &&
         (search->copy_lsn == 0 || search->kind_lsn < search->copy_lsn)) {
         search->copy_lsn = search->kind_lsn;
     }
@@ -316,7 +271,7 @@ static void fill_head(struct wal_search *search, const uint8_t *page, uint64_t p
     const uint64_t at = head->next_lsn - page_lsn;
     uint16_t magic;
     uint32_t count;
-    uint8_t kind;
+    uint32_t kind;
 
     if (head->filled == head->size || head->next_lsn < page_lsn || at >= search->shape.page_bytes) {
         return;
@@ -328,14 +283,13 @@ static void fill_head(struct wal_search *search, const uint8_t *page, uint64_t p
         head->next_lsn = wal_record_begin(page_lsn + search->shape.page_bytes, search->shape);
         return;
     }
-    if (head->bytes[RECORD_KIND_OFFSET + 1] != MANAGER_DATABASE) {
-        return;
-    }
     magic = wal_page_read_header(page).magic;
-    kind = head->bytes[RECORD_KIND_OFFSET] & KIND_MASK;
-    if (kind == KIND_FILE_COPY) {
+    kind = wal_record_read_header(head->bytes).kind;
+    if (kind == WAL_KIND_COPY_DATABASE) {
         note_copy(search);
-    } else if (kind == (magic < PAGE_MAGIC_OF_15 ? KIND_DROP_UP_TO_14 : KIND_DROP)) {
+    } else if (
+        kind ==
+        (magic < PAGE_MAGIC_OF_15 ? WAL_KIND_DROP_DATABASE_UNTIL_14 : WAL_KIND_DROP_DATABASE)) {
         note_drop(search);
     }
 }
@@ -343,8 +297,7 @@ static void fill_head(struct wal_search *search, const uint8_t *page, uint64_t p
 /* That record has only the position at which its backup began. */
 static bool ends_backup(const uint8_t *record, uint64_t start_lsn)
 {
-    return (record[RECORD_KIND_OFFSET] & KIND_MASK) == KIND_BACKUP_END &&
-           record[RECORD_KIND_OFFSET + 1] == MANAGER_XLOG &&
+    return wal_record_read_header(record).kind == WAL_KIND_BACKUP_END &&
            memcmp(&record[BACKUP_END_BYTES - sizeof start_lsn], &start_lsn, sizeof start_lsn) == 0;
 }
 
@@ -362,7 +315,7 @@ bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t pa
     fill_head(search, page, page_lsn);
     while (bytes < shape.page_bytes &&
            (lsn = wal_record_end(lsn, bytes, shape)) < page_lsn + shape.page_bytes) {
-        memcpy(&bytes, &page[lsn - page_lsn], sizeof bytes);
+        bytes = wal_record_read_bytes(&page[lsn - page_lsn]);
         if (bytes < WAL_RECORD_BYTES_MIN) {
             break;
         }
@@ -373,7 +326,7 @@ bool wal_search_page(struct wal_search *search, const uint8_t *page, uint64_t pa
         }
         if (lsn >= search->from_lsn) {
             search->kind_lsn =
-                wal_record_begin(wal_record_end(lsn, RECORD_KIND_OFFSET, shape), shape);
+                wal_record_begin(wal_record_end(lsn, WAL_RECORD_KIND_OFFSET, shape), shape);
             look_at_kind(search, page, page_lsn);
         }
         if (lsn >= search->from_lsn && (search->to_lsn == 0 || lsn < search->to_lsn)) {
@@ -391,24 +344,23 @@ bool wal_ends_in_shutdown(const uint8_t *pages, struct wal_shape shape, uint64_t
     const uint64_t first_lsn = ((end_lsn - 1) / shape.page_bytes - 1) * shape.page_bytes;
 
     ASSERT(end_lsn > shape.page_bytes);
-    for (uint64_t lsn = end_lsn - CHECKPOINT_BYTES_MAX; lsn < end_lsn; lsn += RECORD_ALIGN) {
+    for (uint64_t lsn = end_lsn - CHECKPOINT_BYTES_MAX; lsn < end_lsn; lsn += WAL_RECORD_ALIGN) {
         uint8_t head[CHECKPOINT_HEAD_BYTES];
         uint32_t bytes;
         uint64_t redo_lsn;
 
-        memcpy(&bytes, &pages[lsn - first_lsn], sizeof bytes);
+        bytes = wal_record_read_bytes(&pages[lsn - first_lsn]);
         if (bytes < sizeof head || bytes > CHECKPOINT_BYTES_MAX ||
             wal_record_end(lsn, bytes, shape) != end_lsn) {
             continue;
         }
-        for (uint32_t at = 0; at < sizeof head; at += RECORD_ALIGN) {
+        for (uint32_t at = 0; at < sizeof head; at += WAL_RECORD_ALIGN) {
             const uint64_t word_lsn = wal_record_begin(wal_record_end(lsn, at, shape), shape);
 
-            memcpy(&head[at], &pages[word_lsn - first_lsn], RECORD_ALIGN);
+            memcpy(&head[at], &pages[word_lsn - first_lsn], WAL_RECORD_ALIGN);
         }
         memcpy(&redo_lsn, &head[CHECKPOINT_REDO_OFFSET], sizeof redo_lsn);
-        if ((head[RECORD_KIND_OFFSET] & KIND_MASK) == KIND_SHUTDOWN &&
-            head[RECORD_KIND_OFFSET + 1] == MANAGER_XLOG && redo_lsn == lsn) {
+        if (wal_record_read_header(head).kind == WAL_KIND_SHUTDOWN && redo_lsn == lsn) {
             return true;
         }
     }

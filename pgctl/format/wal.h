@@ -42,21 +42,6 @@ MUST_CHECK bool wal_file_parse(
 void wal_file_print(
     uint32_t timeline, uint64_t lsn, struct wal_shape shape, char name[WAL_SEGMENT_NAME_SIZE]);
 
-/*
- * The LSN after a record that begins at `lsn` and is `total_bytes` long. A record may cross pages,
- * each page begins with a header, and the end is padded to 8 bytes.
- */
-uint64_t wal_record_end(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape);
-
-/*
- * Where the next record begins. A record without content is special: it leaves the rest of its
- * segment unused.
- */
-uint64_t wal_record_next(uint64_t lsn, uint32_t total_bytes, struct wal_shape shape);
-
-/* Where the record begins that follows one that ends at `end_lsn`: behind the header of a page. */
-uint64_t wal_record_begin(uint64_t end_lsn, struct wal_shape shape);
-
 /* How `pg_waldump` ended, after it was told to read to the end of the WAL. */
 enum wal_stop {
     WAL_STOP_UNKNOWN,
