@@ -1063,7 +1063,7 @@ static void test_a_note_of_a_bind_mount_counts_with_the_first_line_of_older_rele
     test_ok(files_check_store_volume(dirs[0], dirs[1], &world->err), &world->err);
     assert_int_equal(umount(dirs[1]), 0);
     assert_int_equal(files_check_store_volume(dirs[0], dirs[1], &world->err), STATUS_INVALID);
-    text_print(marked, sizeof marked, "With bind mounts:\n%s", note);
+    (void)snprintf(marked, sizeof marked, "With bind mounts:\n%s", note);
     test_ok(file_replace(path, marked, strlen(marked), 0644, &world->err), &world->err);
     assert_int_equal(files_check_store_volume(dirs[0], dirs[1], &world->err), STATUS_INVALID);
     test_path(path, world->dir, "disk");
