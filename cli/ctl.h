@@ -133,7 +133,7 @@ MUST_CHECK enum status ctl_send_to(
 /* The body, without the line feed that some nodes add. This changes the answer. */
 const char *ctl_answer_text(struct client_answer *answer);
 
-/* What an answer means. Its words decide only if an older node has sent no code. */
+/* What an answer means. Its words decide only if it has no code, as those of Patroni. */
 enum answer_code ctl_answer_code(struct client_answer *answer);
 
 /* These put a text or `true` under a key of a body that is being made. */

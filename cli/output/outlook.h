@@ -1,7 +1,7 @@
 /*
  * cli/output/outlook.h - the forecast and the losses of GET /cluster, as lines for people. Pure.
  *
- * A node of an older version tells neither, and then nothing is added.
+ * If the answer has neither, nothing is added.
  */
 #ifndef PGBATON_CLI_OUTLOOK_H
 #define PGBATON_CLI_OUTLOOK_H

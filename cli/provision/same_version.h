@@ -2,7 +2,7 @@
  * cli/provision/same_version.h - a machine that joins must have the PostgreSQL of the others.
  *
  * Mostly postgresql.bin_dir shows the version. Where it does not, as with /usr/bin, a comment in
- * the settings tells it. An older `join` skips that comment.
+ * the settings tells it.
  */
 #ifndef PGBATON_CLI_PROVISION_SAME_VERSION_H
 #define PGBATON_CLI_PROVISION_SAME_VERSION_H

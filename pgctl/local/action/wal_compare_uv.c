@@ -144,7 +144,7 @@ static void conclude(struct local *local)
     } else {
         local_finish(
             local, PG_RESULT_REFUSED, local->action.end,
-            "the WAL before %s is gone, or \"%s\" runs an older pgbaton, so this node goes on "
+            "the WAL before %s is gone, or \"%s\" does not answer, so this node goes on "
             "unchecked; run `pgbatonctl reinit` if it has returned to a snapshot",
             end, name);
     }
@@ -167,7 +167,7 @@ static void await_answer(struct local *local)
     } else if (compare->repeats++ < REPEATS_MAX) {
         job_submit_action(new_peek(local, &compare->question, 0, ask));
     } else {
-        conclude(local); /* The release 8dcf003 never answers. */
+        conclude(local);
     }
 }
 

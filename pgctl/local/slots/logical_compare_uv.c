@@ -27,7 +27,7 @@
 #include "pgctl/version.h"
 
 #define POLL_MS     100
-#define PATIENCE_MS 6000 /* An older daemon moves its copies only every five seconds. */
+#define PATIENCE_MS 6000 /* Unasked, a replica moves its copies every five seconds. */
 
 enum demand {
     DEMAND_NOTHING,
