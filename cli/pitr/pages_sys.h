@@ -5,7 +5,7 @@
 #define PGBATON_CLI_PITR_PAGES_SYS_H
 
 #include "cli/pitr/prefetch_sys.h"
-#include "cli/pitr/records.h"
+#include "pgfiles/records.h"
 
 /* Makes a new directory for large temporary files. */
 MUST_CHECK enum status pages_make_scratch(char dir[DIRS_PATH_SIZE], struct err *err);

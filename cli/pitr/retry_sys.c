@@ -12,7 +12,7 @@
 #include "base/name.h"
 #include "cli/kit/await.h"
 #include "cli/pitr/feed_sys.h"
-#include "cli/pitr/records.h"
+#include "pgfiles/records.h"
 
 #define PATIENCE_MS 60000
 #define PAUSE_MS    2000

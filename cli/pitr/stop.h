@@ -7,7 +7,7 @@
 #ifndef PGBATON_CLI_PITR_STOP_H
 #define PGBATON_CLI_PITR_STOP_H
 
-#include "cli/pitr/records.h"
+#include "pgfiles/records.h"
 
 /* The row of an invalid database in pg_database. */
 struct stop_row {

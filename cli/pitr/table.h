@@ -4,7 +4,7 @@
 #ifndef PGBATON_CLI_PITR_TABLE_H
 #define PGBATON_CLI_PITR_TABLE_H
 
-#include "cli/pitr/records.h"
+#include "pgfiles/records.h"
 
 /* A lock names the OID, which stays. A change of a row names the file, which each TRUNCATE and each
  * rewrite replaces. Both arrays are borrowed, and ascend by their numbers. */

@@ -8,8 +8,8 @@
 #ifndef PGBATON_CLI_PITR_TRANSACTIONS_H
 #define PGBATON_CLI_PITR_TRANSACTIONS_H
 
-#include "cli/pitr/commit.h"
 #include "cli/pitr/table.h"
+#include "pgfiles/commit.h"
 
 #define TRANSACTIONS_SLOT_BITS     15
 #define TRANSACTIONS_SLOTS         (1U << TRANSACTIONS_SLOT_BITS)

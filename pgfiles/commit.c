@@ -1,4 +1,4 @@
-#include "cli/pitr/commit.h"
+#include "pgfiles/commit.h"
 
 #include "base/number.h"
 

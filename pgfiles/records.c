@@ -1,4 +1,4 @@
-#include "cli/pitr/records.h"
+#include "pgfiles/records.h"
 
 #include <string.h>
 

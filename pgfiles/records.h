@@ -1,15 +1,16 @@
 /*
- * cli/pitr/records.h - puts the records of WAL together from its pages. Pure.
+ * pgfiles/records.h - puts the records of WAL together from its pages.
  *
  * The layouts are those of PostgreSQL's xlogrecord.h. No checksum is checked, so a caller must
  * expect any bytes in a record.
  */
-#ifndef PGBATON_CLI_PITR_RECORDS_H
-#define PGBATON_CLI_PITR_RECORDS_H
+#ifndef PGBATON_PGFILES_RECORDS_H
+#define PGBATON_PGFILES_RECORDS_H
 
 #include <stddef.h>
 
-#include "pgctl/format/wal.h"
+#include "base/attr.h"
+#include "pgfiles/wal_record.h"
 
 #define RECORDS_KEPT_BYTES 65536 /* Of a longer record only the beginning is kept. */
 

@@ -1,12 +1,12 @@
 /*
- * cli/pitr/commit.h - reads the record that ends a transaction. Pure.
+ * pgfiles/commit.h - reads the record that ends a transaction.
  *
  * A commit and a rollback have the same layout, which is that of PostgreSQL's xact.h.
  */
-#ifndef PGBATON_CLI_PITR_COMMIT_H
-#define PGBATON_CLI_PITR_COMMIT_H
+#ifndef PGBATON_PGFILES_COMMIT_H
+#define PGBATON_PGFILES_COMMIT_H
 
-#include "cli/pitr/records.h"
+#include "pgfiles/records.h"
 
 struct commit {
     uint32_t xid;      /* For a prepared transaction it is 0 if it lies behind what is kept. */
