@@ -4,6 +4,8 @@
  */
 #include "base/revision.h"
 
+#include <string.h>
+
 #include "base/name.h"
 
 #ifndef REVISION
@@ -18,4 +20,9 @@ const char *product_revision(void)
 const char *product_full_version(void)
 {
     return REVISION[0] == '\0' ? PRODUCT_VERSION : PRODUCT_VERSION "+" REVISION;
+}
+
+bool product_is_too_old(const char *version)
+{
+    return version[0] != '\0' && strverscmp(version, PRODUCT_PREVIOUS_VERSION) < 0;
 }

@@ -275,6 +275,7 @@ struct ha_reply {
     X(CONFIG_CHANGED, INFO, "dynamic configuration changed")  \
     X(VOID_COMMAND, DEBUG, "void command")                    \
     X(UNKNOWN_COMMAND, ERROR, "a command of a newer version") \
+    X(TOO_OLD, ERROR, "a member's version is too old")        \
     X(TRANSFER, INFO, "hands Raft leadership to the primary") \
     X(PAUSE, INFO, "maintenance mode")                        \
     X(LEAVING, INFO, "leaving")

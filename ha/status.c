@@ -5,6 +5,7 @@
 #include "base/attr.h"
 #include "base/name.h"
 #include "base/number.h"
+#include "base/revision.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "findings/collect/collect.h"
@@ -397,6 +398,13 @@ void status_receive(struct ha *ha, const struct ha_message *message)
         return;
     }
     note_old_copy(ha, message);
+    if (product_is_too_old(status->version) && !text_equal(status->version, peer->status.version)) {
+        ha_note(
+            ha, HA_NOTE_TOO_OLD, 0, message->from,
+            "\"%s\" runs " PRODUCT_NAME " %s, and this node needs " PRODUCT_PREVIOUS_VERSION
+            " or later on every member; install " PRODUCT_VERSION " there, and restart its service",
+            status->member.name, status->version);
+    }
     peer->heard_ms = ha->now_ms;
     peer->status = *status;
     peer->status.member.id = message->from;

@@ -10,6 +10,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/revision.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "cli/cmd.h"
@@ -17,6 +18,7 @@
 #include "cli/kit/digest_gnutls.h"
 #include "cli/kit/run_sys.h"
 #include "cli/kit/unit_sys.h"
+#include "cli/member.h"
 
 #define OUTPUT_SIZE 4096
 #define UNIT_SIZE   ((size_t)1 << 20)
@@ -80,6 +82,36 @@ static int check_settings(const char *path)
             "the daemon keeps running, because a new one may not start; correct what `" PRODUCT_NAME
             " --validate-config %s` says",
             path);
+    }
+    return CTL_OK;
+}
+
+/*
+ * A rolling upgrade works only from the previous release. The running daemon cannot know the rule
+ * of the next one, so it is applied here. A silent member does not count, or one that never returns
+ * would block every upgrade. Nor may a daemon that hangs block its own replacement.
+ */
+static int check_versions(struct ctl *ctl)
+{
+    struct node *state = NULL;
+    struct err err;
+
+    if (ctl_get(ctl, "/state", &state, NULL, &err) != STATUS_OK) {
+        (void)fprintf(stderr, "The versions of the members were not checked: %s\n", err.text);
+        return CTL_OK;
+    }
+    if (text_starts_with(member_field(state, "version"), PRODUCT_VERSION)) {
+        return CTL_OK; /* This is not an upgrade. */
+    }
+    for (const struct node *at = member_first(state, "members"); at != NULL; at = at->next) {
+        if (member_flag(at, "fresh") && product_is_too_old(member_field(at, "version"))) {
+            return ctl_error(
+                "the old daemon keeps running, because member %s runs " PRODUCT_NAME " %s, and a "
+                "rolling upgrade to " PRODUCT_VERSION " needs " PRODUCT_PREVIOUS_VERSION
+                " or later; upgrade all nodes to " PRODUCT_PREVIOUS_VERSION " first, or stop the "
+                "service on all older nodes, and then start it there with " PRODUCT_VERSION,
+                member_field(at, "name"), member_field(at, "version"));
+        }
     }
     return CTL_OK;
 }
@@ -216,7 +248,8 @@ int cmd_restart_daemon(struct ctl *ctl, int argc, char **argv)
         return ctl_error("this command needs systemd; without it, kill the daemon alone with "
                          "SIGKILL, and start it again at once");
     }
-    if (check_service(service) != CTL_OK || check_settings(ctl->settings.path) != CTL_OK) {
+    if (check_service(service) != CTL_OK || check_settings(ctl->settings.path) != CTL_OK ||
+        check_versions(ctl) != CTL_OK) {
         return CTL_FAILED;
     }
     return replace(service);

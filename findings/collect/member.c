@@ -3,6 +3,7 @@
  * finding tells of that. What the member has found itself comes beside it.
  */
 #include "base/assert.h"
+#include "base/revision.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "base/when.h"
@@ -320,8 +321,6 @@ static void collect_state(
 
     if (claims_another_name(ha, member)) {
         findings_add(found, FINDING_NAME_TAKEN, status->member.name);
-    } else if (status->member.level < cluster_level_in_use(&ha->cluster)) {
-        findings_add(found, FINDING_VERSION_TOO_OLD);
     } else if (member->member.witness) {
         return;
     } else if (is_held_after_loss(ha, status)) {
@@ -377,6 +376,9 @@ void collect_member(
     const struct ha_status *status = &member->status;
     const bool runs = member->member.witness || status->state == HA_STATE_RUNNING;
 
+    if (member->fresh && product_is_too_old(status->version)) {
+        findings_add(found, FINDING_VERSION_TOO_OLD, status->version, PRODUCT_PREVIOUS_VERSION);
+    }
     /* systemd starts such a daemon again and again, so its status stays fresh. A node that only has
      * an unused initdb is cloned as soon as a primary serves without a pause. */
     if (has_other_system(ha, status) && !ha->dynamic.pause &&

@@ -3,13 +3,14 @@
  *
  * No two members have the same name or the same addresses. A settings file that was copied and not
  * changed everywhere would make a member that nobody sees in the table, or one whose clients and
- * replicas reach another node. And no new member runs a version that is too old for what the
- * cluster uses: as a leader or primary it would break promises that it does not know. A full
+ * replicas reach another node. And no new member runs a version older than the previous
+ * release: as a leader or primary it would break promises that it does not know. A full
  * cluster takes no new member at all.
  */
 #include <stdio.h>
 
 #include "base/name.h"
+#include "base/revision.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/leader/leader.h"
@@ -110,9 +111,11 @@ bool admission_refuses(struct ha *ha, uint64_t node, const uint64_t claims[CLUST
     return true;
 }
 
-bool admission_is_too_old(struct ha *ha, uint64_t node, uint32_t level)
+bool admission_is_too_old(struct ha *ha, uint64_t node)
 {
-    const bool is_too_old = !ha_is_voter(ha, node) && level < cluster_level_in_use(&ha->cluster);
+    const struct ha_status *status = ha_fresh_status(ha, node);
+    const bool is_too_old =
+        !ha_is_voter(ha, node) && status != NULL && product_is_too_old(status->version);
 
     if (is_too_old) {
         tell(ha, node, CODE_TOO_OLD, "it runs an older version than this cluster needs");

@@ -118,7 +118,7 @@ static void keep_members(struct ha *ha)
         if (known != NULL && known->witness != member.witness && !may_change_members(ha)) {
             continue;
         }
-        if (name_is_taken(ha, node, &member) || admission_is_too_old(ha, node, member.level)) {
+        if (name_is_taken(ha, node, &member) || admission_is_too_old(ha, node)) {
             continue;
         }
         (void)leader_propose(

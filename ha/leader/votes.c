@@ -111,8 +111,7 @@ static bool wants_vote(struct ha *ha, uint64_t node)
     const struct ha_status *status = ha_fresh_status(ha, node);
 
     return status != NULL && !status->novote && ha_stays(ha, node) &&
-           cluster_find(&ha->cluster, node) != NULL &&
-           !admission_is_too_old(ha, node, status->member.level);
+           cluster_find(&ha->cluster, node) != NULL && !admission_is_too_old(ha, node);
 }
 
 bool votes_keeps_mark(const struct ha *ha, const struct ha_raft_member *member)

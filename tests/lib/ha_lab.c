@@ -637,14 +637,16 @@ static struct ha_raft raft_of(const struct lab *lab, uint64_t node)
 
 static void send(struct lab *lab, const struct ha_message *message, uint64_t to)
 {
+    const struct lab_node *sender = lab_node(lab, message->from);
     struct ha_message *copy = &lab->messages[lab->message_count];
 
     assert_true(lab->message_count < LAB_MESSAGES);
     lab->message_count++;
     *copy = *message;
     copy->to = to;
-    if (lab_node(lab, message->from)->old_version) {
-        copy->status.member.level = 0;
+    if (sender->old_version != NULL) {
+        text_copy_cut(copy->status.version, sizeof copy->status.version, sender->old_version);
+        copy->status.member.level = sender->old_level;
     }
 }
 

@@ -117,6 +117,7 @@ struct lab_node {
     uint32_t parted;      /* Bits of nodes. No message goes to them or comes from them. */
     uint64_t start_count;
     void *memory;
+    const char *old_version; /* If set, its statuses have this version and old_level. */
     struct ha *ha;
     struct ha_settings settings;
     struct ha_update update;
@@ -132,11 +133,11 @@ struct lab_node {
     bool kept;           /* That cluster has kept it as a member ... */
     bool starts_over;    /* ... and it has asked for an empty store. */
     bool left_out;       /* The others say that it was removed. */
-    bool old_version;    /* Its statuses have level 0. */
     bool gets_no_log;    /* It gets messages, but no entries. */
     bool syncs_no_log;   /* Its new entries do not come to its disk. */
     bool lost_its_store; /* It is heard as a stranger. */
     bool is_learner;     /* It has no vote, until a leader gives it one. */
+    uint32_t old_level;
     uint32_t reply_count;
     struct ha_reply replies[LAB_REPLIES_MAX];
     bool left;

@@ -170,7 +170,8 @@ static void end_tally(struct tally *tally, const char *what)
 static void report_notes(struct tally *tally)
 {
     for (int kind = HA_NOTE_NONE + 1; kind < HA_NOTE_KINDS; kind++) {
-        if (kind != HA_NOTE_UNKNOWN_COMMAND) { /* All nodes here are of one version. */
+        /* All nodes here are of one version. */
+        if (kind != HA_NOTE_UNKNOWN_COMMAND && kind != HA_NOTE_TOO_OLD) {
             count_one(
                 tally, "notes of ha", ha_note_text((enum ha_note_kind)kind),
                 coverage->ha_notes[kind]);

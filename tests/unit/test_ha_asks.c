@@ -449,7 +449,7 @@ static void test_what_may_not_be_asked_for_is_refused(void **state)
     assert_reply(1, 7, 412, "this is an internal command, which only the Raft leader may give");
     lab_ask(lab, 1, &newer);
     assert_reply(1, 8, 412, "the leader runs an older version, which does not know this request");
-    lab_node(lab, 3)->old_version = true;
+    lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2000);
     lab_ask(lab, 1, &position);
     assert_reply(1, 9, 412, "a member runs an older version, which does not know this request");
@@ -511,7 +511,7 @@ static void test_a_large_configuration_waits_until_no_member_is_old(void **state
     static char text[CLUSTER_SMALL_CONFIG_SIZE + 1];
 
     (void)state;
-    lab_node(lab, 3)->old_version = true;
+    lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2000);
     memset(text, ' ', sizeof text - 1);
     ask(2, configuration(text, 1, 7));
@@ -522,7 +522,7 @@ static void test_a_large_configuration_waits_until_no_member_is_old(void **state
     assert_reply(2, 8, 200, "configuration changed");
     assert_true(cluster_level_in_use(lab_cluster(lab)) < CLUSTER_LEVEL_LARGE_CONFIG);
 
-    lab_node(lab, 3)->old_version = false;
+    lab_node(lab, 3)->old_version = NULL;
     lab_run(lab, 2000);
     ask(2, configuration(text, 2, 9));
     lab_run(lab, 100);

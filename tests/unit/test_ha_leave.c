@@ -257,7 +257,7 @@ static void test_no_vote_is_taken_beside_an_older_version(void **state)
 {
     (void)state;
     start(3);
-    lab_node(lab, 3)->old_version = true;
+    lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2000);
     lab_power_off(lab, 3);
     assert_in_range(stop("2"), 0, SOON_MS);

@@ -262,7 +262,7 @@ static void test_a_replica_of_an_older_version_has_no_copy_of_a_slot_with_failov
 {
     (void)state;
     running(3);
-    lab_node(lab, 2)->old_version = true;
+    lab_node(lab, 2)->old_version = "0.1.0";
     lab_run(lab, 15000);
     ha_view(lab_node(lab, PRIMARY)->ha, lab->now_ms, &view);
     assert_int_equal(view.forecast.successor, 2);

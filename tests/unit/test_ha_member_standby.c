@@ -506,12 +506,12 @@ static void test_a_server_that_is_not_consistent_yet_asks_whom_it_is_to_follow(v
 static void test_a_member_of_an_older_version_keeps_the_primary_as_it_is(void **state)
 {
     (void)state;
-    lab_node(lab, 3)->old_version = true;
+    lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2 * TTL_MS);
     configure(true);
     lab_run(lab, 5 * TTL_MS);
     assert_int_equal(lab_primary(lab), 1);
-    lab_node(lab, 3)->old_version = false;
+    lab_node(lab, 3)->old_version = NULL;
     lab->outside.pg.lsn = lab_node(lab, 1)->pg.lsn + 1000000;
     lab_until(lab, lab_all_follow_outside, 10000);
 }

@@ -95,7 +95,8 @@ static void test_wrong_rows_end_no_reads_while_a_member_cannot_tell_its_own(void
 {
     (void)state;
     lab = lab_new(3);
-    lab_node(lab, 3)->old_version = true;
+    lab_node(lab, 3)->old_version = "0.7.0";
+    lab_node(lab, 3)->old_level = CLUSTER_LEVEL_SAFE_DEFAULTS - 1;
     lab_until(lab, lab_all_is_well, 20000);
     doubt(2);
     expect_reads(2, 200);

@@ -3093,7 +3093,7 @@ static void test_beside_an_older_version_the_daemons_still_know_the_position(voi
 {
     (void)state;
     running(3);
-    lab_node(lab, 3)->old_version = true;
+    lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2000);
     lab_power_off(lab, 1);
     lab_until(lab, is_revoked, 2 * TTL_MS);
@@ -3253,12 +3253,12 @@ static void test_a_new_command_waits_until_every_member_knows_it(void **state)
 {
     (void)state;
     running(3);
-    lab_node(lab, 3)->old_version = true;
+    lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2000);
     fall_behind();
     lab_run(lab, 10000);
     assert_int_equal(lab_count(lab, COMMAND_POSITION), 0);
-    lab_node(lab, 3)->old_version = false;
+    lab_node(lab, 3)->old_version = NULL;
     lab_run(lab, 5000);
     assert_int_equal(lab_count(lab, COMMAND_POSITION), 1);
     /* A member that is down has said it before, to whoever led then. */

@@ -199,7 +199,7 @@ static void test_a_site_is_refused_while_a_member_would_ignore_it(void **state)
 {
     (void)state;
     place("aab");
-    lab_node(lab, 2)->old_version = true;
+    lab_node(lab, 2)->old_version = "0.1.0";
     settle();
     assert_int_equal(ask(NULL, "b", 0), 412);
     assert_non_null(strstr(answer, "older version"));

@@ -168,37 +168,26 @@ static const char *problem_of(uint64_t id)
     return NULL;
 }
 
-static void test_a_version_that_does_not_know_the_mode_is_told(void **state)
+static void test_a_member_is_too_old_only_while_it_is_heard(void **state)
 {
-    static const char too_old[] = "runs an older version than this cluster needs: install the "
-                                  "version that the other nodes have";
-
     (void)state;
-    lab = lab_new(3);
-    lab_node(lab, 3)->old_version = true;
-    settle(HA_SYNC_QUORUM, false);
-    assert_names(1, "");
-    assert_string_equal(
-        problem_of(1), "synchronous_mode has no effect yet: install the newest version on all "
-                       "nodes, and remove members that are gone for good");
-    lab->dynamic.pause = true;
-    configure();
-    lab_run(lab, TTL_MS);
-    assert_true(text_starts_with(problem_of(1), "the pause has not begun, and another node may"));
-    assert_non_null(strstr(problem_of(1), "; and synchronous_mode has no effect yet"));
-    lab->dynamic.pause = false;
-    configure();
-    lab_node(lab, 3)->old_version = false;
+    running(3, HA_SYNC_QUORUM, false);
+    lab_node(lab, 3)->old_version = PRODUCT_PREVIOUS_VERSION;
+    lab_node(lab, 3)->old_level = 7;
     lab_run(lab, 2 * TTL_MS);
-    assert_names(1, "ANY 1 (\"n2\",\"n3\")");
-    assert_string_equal(problem_of(1), "");
-    /* It has gone back. What is in use goes on. */
-    lab_node(lab, 3)->old_version = true;
+    assert_string_equal(problem_of(3), "");
+    assert_int_equal(lab_node(lab, 1)->noted[HA_NOTE_TOO_OLD], 0);
+
+    lab_node(lab, 3)->old_version = "0.6.0";
     lab_run(lab, 2 * TTL_MS);
-    lab_power_off(lab, 2);
-    lab_run(lab, 2 * TTL_MS);
-    assert_names(1, "ANY 1 (\"n3\")");
-    assert_string_equal(problem_of(3), too_old);
+    assert_non_null(strstr(problem_of(3), "0.6.0"));
+    assert_int_equal(lab_node(lab, 1)->noted[HA_NOTE_TOO_OLD], 1);
+    assert_int_equal(lab_node(lab, 2)->noted[HA_NOTE_TOO_OLD], 1);
+    assert_false(lab_node(lab, 3)->is_learner);
+
+    lab_power_off(lab, 3);
+    lab_run(lab, 4 * TTL_MS);
+    assert_null(strstr(problem_of(3), "0.6.0"));
 }
 
 static void test_a_new_node_of_a_version_that_is_too_old_gets_no_vote(void **state)
@@ -206,15 +195,16 @@ static void test_a_new_node_of_a_version_that_is_too_old_gets_no_vote(void **sta
     (void)state;
     lab = lab_new(4);
     lab_node(lab, 4)->is_learner = true;
-    lab_node(lab, 4)->old_version = true;
+    lab_node(lab, 4)->old_version = "0.1.0";
     lab_daemon_dies(lab, 4);
     settle(HA_SYNC_QUORUM, false);
     lab_daemon_starts(lab, 4);
     lab_run(lab, 2 * TTL_MS);
     assert_true(lab_node(lab, 4)->is_learner);
     assert_true(lab_node(lab, 4)->noted[HA_NOTE_NOT_ADMITTED] > 0);
-    assert_string_equal(problem_of(4), "is about to join; if this lasts, its log says why");
-    lab_node(lab, 4)->old_version = false;
+    assert_non_null(strstr(problem_of(4), "is about to join; if this lasts, its log says why"));
+    assert_non_null(strstr(problem_of(4), "0.1.0"));
+    lab_node(lab, 4)->old_version = NULL;
     lab_run(lab, 2 * TTL_MS);
     assert_false(lab_node(lab, 4)->is_learner);
     assert_string_equal(problem_of(4), "");
@@ -2320,7 +2310,7 @@ int main(void)
         TEST(test_the_mode_says_for_whom_commits_wait),
         TEST(test_commits_wait_for_nobody_who_is_not_there),
         TEST(test_a_learner_that_says_nothing_does_not_matter),
-        TEST(test_a_version_that_does_not_know_the_mode_is_told),
+        TEST(test_a_member_is_too_old_only_while_it_is_heard),
         TEST(test_a_new_node_of_a_version_that_is_too_old_gets_no_vote),
         TEST(test_commits_do_not_wait_for_a_standby_that_hangs),
         TEST(test_a_small_limit_leaves_out_only_a_standby_that_lags),

@@ -6,12 +6,14 @@ install.py has the real systemd.
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
 
 import pytest
 
+from cli_helpers import Node
 from lab import BUILD, ROOT, BareLab
 
 # A daemon takes SIGUSR2 unless the file `hangs` is there. The file `answer` has its new status.
@@ -36,6 +38,7 @@ EnvironmentFiles=variables (ignore_errors=no)
 """
 KILL = "kill --kill-who=main --signal=KILL pgbaton\n"
 ASK = KILL.replace("KILL", "USR2")
+[THIS_VERSION] = re.findall(r'PRODUCT_VERSION "(.*)"', (ROOT / "base/name.h").read_text())
 
 # The note as release 0.5.0 makes it. An upgrade would kill the daemon if ours were another one.
 OLD_NOTE = r"""
@@ -52,8 +55,11 @@ show() { systemctl show --value --property="$1" pgbaton; }
 MORE_FILES = r"printf 'EnvironmentFiles=%s (ignore_errors=yes)\n' 'var*' 'no such*' >>properties"
 
 
-def restart_daemon(folder, service=SHIPPED, more_settings="", before=":"):
-    """`before` is a line of shell that runs first. Both have a /run of their own."""
+def restart_daemon(folder, service=SHIPPED, more_settings="", before=":", api=None):
+    """`before` is a line of shell that runs first. Both have a /run of their own.
+
+    `api` is the address of the running daemon. Without it they have no network.
+    """
     (folder / "systemctl").write_text(SYSTEMCTL)
     (folder / "systemctl").chmod(0o755)
     (folder / "service").write_text(service)
@@ -62,13 +68,15 @@ def restart_daemon(folder, service=SHIPPED, more_settings="", before=":"):
     (folder / "variables").write_text("A=1\n")
     shutil.copy(ROOT / "conf/pgbaton.service", folder / "unit")
     settings = (ROOT / "conf/n1.yaml").read_text()
+    if api:
+        settings = re.sub(r"10\.0\.0\.(\d)", r"127.0.0.\1", re.sub(r"\S+:8008", api, settings))
     file = folder / "pgbaton.yaml"
     file.touch(mode=0o600)
     file.write_text(settings.replace("change-me", "9f2c7d1e8b6a4035") + more_settings)
     script = ('mount -t tmpfs tmpfs /run; mkdir /run/pgbaton-unit; note() { "$@" --note-unit; }; '
               f'{before}; exec "$@"')
     return subprocess.run(
-        ["unshare", "--mount", "sh", "-ec", script, "sh",
+        ["unshare", "--mount", *([] if api else ["--net"]), "sh", "-ec", script, "sh",
          "pgbatonctl", "-c", file, "restart-daemon"], capture_output=True, text=True, cwd=folder,
         env={"PATH": f"{folder}:{BUILD}:/usr/bin:/bin"}, timeout=60, check=False)
 
@@ -114,6 +122,29 @@ def test_a_daemon_that_refuses_the_installed_program_is_not_killed(tmp_path):
     result = restart_daemon(tmp_path, OFFERS, before=before)
     assert result.returncode == 1 and "the daemon keeps running" in result.stderr, result
     assert (tmp_path / "killed").read_text() == ASK
+
+
+@pytest.mark.parametrize("own, other, is_heard, too_old", [
+    ("0.7.0", "0.7.0", True, None),
+    ("0.7.0", "0.10.0", True, None),
+    ("0.7.0", "0.6.0", False, None),
+    (THIS_VERSION, "0.6.0", True, None),
+    ("0.7.0", "0.6.0", True, "member n2 runs pgbaton 0.6.0"),
+    ("0.6.0", "0.7.0", True, "member n1 runs pgbaton 0.6.0"),
+])
+def test_no_daemon_is_upgraded_while_it_hears_a_member_that_is_too_old(
+        tmp_path, own, other, is_heard, too_old):
+    with contextlib.closing(Node("n1", [])) as node:
+        node.answers["GET /state"] = (200, {"name": "n1", "version": own, "members": [
+            {"name": "n1", "fresh": True, "version": own},
+            {"name": "n2", "fresh": is_heard, "version": other}]})
+        result = restart_daemon(tmp_path, OFFERS, before='note "$@"', api=f"127.0.0.1:{node.port}")
+    if too_old:
+        assert result.returncode == 1 and too_old in result.stderr, result
+        assert not (tmp_path / "killed").exists()
+    else:
+        assert (result.returncode, result.stderr) == (0, ""), result
+        assert (tmp_path / "killed").read_text() == ASK
 
 
 def looks(pid):
