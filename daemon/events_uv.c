@@ -131,7 +131,7 @@ static void save(struct events *events, uint64_t now_ms)
 /* --- The other nodes. --- */
 
 /* A node with a new store has none of the events. And it takes them only when it knows its cluster,
- * which it does when the log has its level. */
+ * which it does when the member table has it. */
 static void greet(struct events *events, uint64_t now_ms)
 {
     const struct daemon *daemon = events->daemon;
@@ -149,7 +149,6 @@ static void greet(struct events *events, uint64_t now_ms)
             *listener = (struct listener){member->id, member->incarnation, now_ms};
         }
         if (!time_has_lasted(listener->up_ms, GREET_MS, now_ms) || known == NULL ||
-            known->level < CLUSTER_LEVEL_EVENTS ||
             !mesh_reaches(daemon->mesh, member->id, member->incarnation)) {
             continue;
         }

@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "base/words.h"
-#include "ha/config_size.h"
 #include "ha/ha_impl.h"
 #include "ha/leader/leader.h"
 
@@ -24,20 +23,9 @@ uint64_t asks_id(const struct command *command)
 
 void asks_add(struct ha *ha, const struct command *command)
 {
-    const char *old_member = config_is_too_large_for(ha, command);
     struct ha_ask *ask = NULL;
 
     ASSERT(asks_id(command) != 0);
-    if (old_member != NULL) { /* It may be the leader, which would not even answer. */
-        char text[CLUSTER_NAME_SIZE + 100];
-
-        (void)snprintf(
-            text, sizeof text,
-            "member \"%.63s\" takes a configuration of at most %u bytes; upgrade it first",
-            old_member, CLUSTER_SMALL_CONFIG_SIZE - 1);
-        asks_reply(ha, asks_id(command), 400, text);
-        return;
-    }
     for (uint32_t i = 0; i < HA_ASKS_MAX && ask == NULL; i++) {
         ask = ha->asks[i].id == 0 ? &ha->asks[i] : NULL;
     }
@@ -139,9 +127,6 @@ static const char *why_not(const struct ha *ha, const struct command *command)
     if (ha_must_ask_members(ha) && command->kind != COMMAND_RECOVERED) {
         return "nothing was changed: too few members are heard; `" CTL_NAME
                " list` says what helps";
-    }
-    if (!leader_all_know(ha, command->kind) || config_is_too_large_for(ha, command) != NULL) {
-        return "a member runs an older version, which does not know this request";
     }
     switch (command->kind) {
     case COMMAND_REQUEST_SET:

@@ -191,15 +191,6 @@ static bool has_later_timeline(const struct ha *ha, const struct ha_status *stat
            status->position.timeline > old->stopped.end.timeline;
 }
 
-bool candidates_lacks_slots(const struct ha *ha, const struct ha_status *status)
-{
-    const struct ha_status *primary = ha_known_status(ha, ha->cluster.served.node);
-
-    return status->slots_unready ||
-           (primary != NULL && primary->member.id != status->member.id &&
-            primary->failover_slots != 0 && status->member.level < CLUSTER_LEVEL_FAILOVER_SLOTS);
-}
-
 static bool lacks_only_idle_slots(const struct ha *ha, const struct ha_status *status)
 {
     const struct ha_status *primary = ha_known_status(ha, ha->cluster.served.node);
@@ -288,7 +279,7 @@ static void add(
     candidate->replay_ms = replay_left_ms(status);
     candidate->replays_long =
         status->in_recovery && (status->replay_stands || candidate->replay_ms >= REPLAY_LONG_MS);
-    candidate->lacks_slots = candidates_lacks_slots(ha, status);
+    candidate->lacks_slots = status->slots_unready;
     candidate->slots_idle = lacks_only_idle_slots(ha, status);
     candidate->flawed = peers_find_flawed(ha, node, status);
     candidate->is_suspect = status->clients.wrong_rows >= HA_ROWS_SUSPECT;

@@ -37,8 +37,7 @@ static bool answers(const struct ha *ha, const struct ha_raft_member *member)
     const struct ha_status *status = ha_fresh_status(ha, member->id);
 
     return member->id == ha->self ||
-           (member->answers && status != NULL &&
-            (status->heard_primary_ms == HEARD_MS || status->member.level < CLUSTER_LEVEL_VOTES));
+           (member->answers && status != NULL && status->heard_primary_ms == HEARD_MS);
 }
 
 static bool runs(const struct ha *ha, const struct ha_raft_member *member)
@@ -169,7 +168,7 @@ static bool are_all_marked(const struct ha *ha)
             return false;
         }
     }
-    return leader_all_have_level(ha, CLUSTER_LEVEL_VOTES);
+    return true;
 }
 
 bool era_needs_failover(const struct ha *ha)
@@ -272,8 +271,7 @@ static const char *plan_recovery(const struct ha *ha, struct ha_era *era)
         const uint64_t node = ha->raft.members[i].id;
         const struct ha_status *status = ha_fresh_status(ha, node);
 
-        if (node != ha->self && status != NULL && ha_is_connected(ha, node) &&
-            status->member.level >= CLUSTER_LEVEL_VOTES) {
+        if (node != ha->self && status != NULL && ha_is_connected(ha, node)) {
             era->kept[era->kept_count++] = node;
         }
     }

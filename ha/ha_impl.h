@@ -498,16 +498,13 @@ struct ha_message *ha_message_new(struct ha *ha, enum ha_message_kind kind, uint
 void asks_reply_as(
     struct ha *ha, uint64_t id, uint32_t code, enum answer_code meaning, const char *text);
 void asks_reply(struct ha *ha, uint64_t id, uint32_t code, const char *text);
-/* Proposes the command, unless the same proposal is already on its way or a member does not know
- * this kind of command. */
+/* Proposes the command, unless the same proposal is already on its way. */
 bool leader_propose(struct ha *ha, const struct command *command);
 
 /* known.c: what this node knows of its log and of the others. */
-/* Every member has said that it knows this kind of command. */
-bool leader_all_know(const struct ha *ha, enum command_kind kind);
-/* The same for the grants of a standby cluster. */
-bool leader_all_know_standby(const struct ha *ha);
-/* The same for any CLUSTER_LEVEL_*. */
+/* True if every voter is in the member table. */
+bool ha_knows_all_voters(const struct ha *ha);
+/* True if, in addition, every member of the table has reported this CLUSTER_LEVEL_*. */
 bool leader_all_have_level(const struct ha *ha, uint32_t needed);
 const char *ha_name(const struct ha *ha, uint64_t node);
 /* "" if the node has no site, or is not known. */
@@ -694,8 +691,6 @@ bool sync_may_be_proven(const struct ha *ha, const struct cluster_sync *rule);
 bool sync_waits_for(const struct ha *ha, uint64_t node);
 /* True if a commit may have been acknowledged because this data directory has it. */
 bool sync_counts_on_data(const struct ha *ha);
-/* True if the mode is synchronous, but not every member is known to understand it. */
-bool sync_is_held_up(const struct ha *ha);
 /* True if the settings ask for synchronous commits, and this is no standby cluster. */
 bool sync_is_wanted(const struct ha *ha);
 /* True if the mode is synchronous, but the primary has no standby to wait for. So what it
@@ -738,9 +733,6 @@ enum choose_why_not candidates_judge_again(const struct ha *ha, const struct ha_
 bool candidates_have_replacement(const struct ha *ha);
 /* The newest position that is known of the last epoch that served; 0: none is known. */
 uint64_t candidates_last_lsn(const struct ha *ha);
-/* True if a failover to this replica would lose a logical slot. An older daemon neither copies the
- * slots with `failover`, nor says that it lacks them. */
-bool candidates_lacks_slots(const struct ha *ha, const struct ha_status *status);
 /* True if another node has more of the WAL that `primary` wrote than its own files, where it ends
  * at `end`. Then these files are an old copy. A status of `primary` must be known. */
 bool candidates_outrun(const struct ha *ha, uint64_t primary, struct pg_position end);

@@ -94,8 +94,7 @@ const char *leader_why_stay(const struct ha *ha, uint64_t successor)
         return NULL;
     }
     if (old->stopped.stay == HA_STAY_NO_REASON && successor != 0 &&
-        candidates_lacks_slots(ha, ha_known_status(ha, successor)) &&
-        leader_why_unfit(ha) == NULL) {
+        ha_known_status(ha, successor)->slots_unready && leader_why_unfit(ha) == NULL) {
         return describe_stay(HA_STAY_SLOT);
     }
     if (old->stopped.stay == HA_STAY_NO_REASON && successor != 0 &&

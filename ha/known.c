@@ -295,16 +295,11 @@ bool ha_is_moving(const struct ha *ha)
            (primary != NULL && (primary->stopped.epoch == ha->cluster.epoch || primary->leaving));
 }
 
-/*
- * As the replicated state has it: a member that is down has said it before. A node that has joined
- * and said nothing yet gets no vote before it does (upkeep.c). What is in use goes on, even if a
- * member has gone back to an older version: it does not understand the state either way.
- */
+/* As the replicated state has it: a member that is down has said it before. A node that has joined
+ * and said nothing yet gets no vote before it does (upkeep.c). */
 bool leader_all_have_level(const struct ha *ha, uint32_t needed)
 {
-    const bool is_in_use = needed <= cluster_level_in_use(&ha->cluster);
-
-    for (uint32_t i = 0; i < ha->raft.member_count && !is_in_use; i++) {
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const struct ha_raft_member *one = &ha->raft.members[i];
         const struct cluster_member *member = cluster_find(&ha->cluster, one->id);
 
@@ -315,20 +310,14 @@ bool leader_all_have_level(const struct ha *ha, uint32_t needed)
     return true;
 }
 
-bool leader_all_know(const struct ha *ha, enum command_kind kind)
+bool ha_knows_all_voters(const struct ha *ha)
 {
-    return leader_all_have_level(ha, command_level(kind));
-}
-
-bool leader_all_know_standby(const struct ha *ha)
-{
-    return leader_all_have_level(ha, CLUSTER_LEVEL_STANDBY);
+    return leader_all_have_level(ha, 0);
 }
 
 bool ha_is_changing_kind(const struct ha *ha)
 {
-    return ha->cluster.last.standby != ha->dynamic.standby_cluster &&
-           ha->cluster.pause_index == 0 && leader_all_know_standby(ha);
+    return ha->cluster.last.standby != ha->dynamic.standby_cluster && ha->cluster.pause_index == 0;
 }
 
 uint64_t rounds_kill_budget(const struct ha *ha)

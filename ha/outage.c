@@ -10,7 +10,7 @@
 
 bool outage_may_suspend(const struct ha *ha)
 {
-    return ha->dynamic.retry_timeout_ms != 0 && leader_all_have_level(ha, CLUSTER_LEVEL_SUSPEND);
+    return ha->dynamic.retry_timeout_ms != 0 && ha_knows_all_voters(ha);
 }
 
 static uint64_t find_round_ms(const struct ha *ha)
@@ -45,10 +45,8 @@ static uint64_t find_lasted_ms(const struct ha *ha)
     const uint64_t since_ms = u64_max(ha->outage.heard_ms, ha->start_ms);
     const uint64_t lasted_ms = time_since(ha->now_ms, since_ms);
     const uint64_t silent_before_ms = time_since(since_ms, find_round_ms(ha));
-    /* An older version does not call. */
     const bool expects_calls = ha->cluster.phase == CLUSTER_SERVING &&
-                               silent_before_ms < ha_ttl(ha) * 3 / 10 &&
-                               leader_all_have_level(ha, CLUSTER_LEVEL_VOTES);
+                               silent_before_ms < ha_ttl(ha) * 3 / 10 && ha_knows_all_voters(ha);
 
     /* The only voter needs to hear nobody. And links that fail again and again must not keep a
      * primary in its place that can no longer go on. */

@@ -87,12 +87,6 @@ static uint32_t check_site(const struct ha *ha, const char *site, char *text, si
     const char *comma = ": ";
     struct text answer;
 
-    if (!leader_all_have_level(ha, CLUSTER_LEVEL_SITES)) {
-        return refuse(
-            text, size, 412,
-            "switchover is not possible: a member has an older version of pgbaton, which knows no "
-            "sites; upgrade it, or name a candidate");
-    }
     text_init(&answer, text, size);
     text_addf(&answer, "switchover is not possible: no member is in the site \"%.64s\"", site);
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {

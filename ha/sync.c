@@ -276,11 +276,6 @@ bool sync_is_wanted(const struct ha *ha)
            !(ha->dynamic.standby_cluster && ha->cluster.last.standby);
 }
 
-bool sync_is_held_up(const struct ha *ha)
-{
-    return sync_is_wanted(ha) && !leader_all_know(ha, COMMAND_SYNC_BESIDE);
-}
-
 static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cluster_sync *rule)
 {
     const bool any = ha->dynamic.sync_mode == HA_SYNC_QUORUM;
@@ -289,7 +284,7 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
     uint32_t count;
 
     memset(rule, 0, sizeof *rule);
-    if (!sync_is_wanted(ha) || sync_is_held_up(ha) || (ha->dynamic.standby_cluster && !serves)) {
+    if (!sync_is_wanted(ha) || (ha->dynamic.standby_cluster && !serves)) {
         return;
     }
     count = find_standbys(ha, primary, serves, false, nodes);
@@ -841,8 +836,7 @@ bool sync_proof_holds(const struct cluster_grant *grant)
 bool sync_may_be_proven(const struct ha *ha, const struct cluster_sync *rule)
 {
     return sync_covers_all(ha) && !cluster_begins_era(&ha->cluster) && rule->wanted > 0 &&
-           !ha->dynamic.strict_reads && !sync_some_commit_alone(ha) &&
-           leader_all_know(ha, COMMAND_OVER);
+           !ha->dynamic.strict_reads && !sync_some_commit_alone(ha) && ha_knows_all_voters(ha);
 }
 
 static bool commits_wait(const struct ha *ha)

@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "ha/config_size.h"
 #include "ha/ha_impl.h"
 
 void ha_note(
@@ -70,9 +69,7 @@ bool leader_propose(struct ha *ha, const struct command *command)
     ASSERT(command->kind > COMMAND_NONE && command->kind < COMMAND_KINDS);
     if ((at_ms != 0 && ha->proposed[command->kind].key == key &&
          time_since(ha->now_ms, at_ms) < HA_PROPOSE_AGAIN_MS) ||
-        ha->update->proposal_count == HA_PROPOSALS_MAX || !leader_all_know(ha, command->kind) ||
-        (command->standby && !leader_all_know_standby(ha)) ||
-        config_is_too_large_for(ha, command) != NULL) {
+        ha->update->proposal_count == HA_PROPOSALS_MAX) {
         return false;
     }
     ha->proposed[command->kind].key = key;

@@ -583,7 +583,6 @@ static inline bool pg_follows_standby(const struct pg_upstream *upstream)
 struct pg_successor {
     uint64_t node; /* 0: there is none, or the change is urgent. */
     char name[PG_NAME_SIZE];
-    bool can_warm;    /* Its daemon knows the messages of pgctl/format/prewarm_ranges.h. */
     bool can_archive; /* As the primary it will archive the WAL that this one leaves. */
     /* A pause, a delay or a query holds its replay up. A promotion ends that, and then it replays
      * this many bytes in a second. 0: nothing of the kind is known. */

@@ -650,8 +650,6 @@ MUTANTS: list[tuple[str, ...]] = [
     ("compare-behind", "a switchover goes to the copy of a slot that was dropped and made again",
      "pgctl/local/slots/logical_compare_uv.c", "    if (comparison->count == 0) {",
      "    if (true) {"),
-    ("copies-old-version", "a replica of 0.2.0 counts as having a copy", "ha/candidates.c",
-     "status->member.level < CLUSTER_LEVEL_FAILOVER_SLOTS", "false"),
     ("site-subscriber-ahead", "a subscriber that is ahead goes on at a promoted site",
      "pgctl/local/slots/logical_promote_uv.c", "args->end.lsn != 0 && files_end_in_shutdown(",
      "args->end.lsn != 0 || files_end_in_shutdown("),
@@ -864,7 +862,7 @@ MUTANTS: list[tuple[str, ...]] = [
      "why != NULL && !is_killed && ha->action.kind != PG_ACTION_STOP &&"),
 
     # Versions side by side.
-    ("newer-command", "a command is proposed that some member does not know", "ha/known.c",
+    ("newer-command", "a new behaviour begins that some member does not know", "ha/known.c",
      "member == NULL ? one->voter : member->level < needed", "member == NULL && one->voter"),
     ("member-majority", "a removal leaves the majority with nodes that are lost", "ha/asks.c",
      "return hears_majority(ha, node) ? NULL", "return true ? NULL"),
@@ -1337,9 +1335,6 @@ MUTANTS: list[tuple[str, ...]] = [
     ("slow-ask", "a request is proposed again while it waits for the disks", "ha/asks.c",
      "if (is_in_log(ha, command)) {", "if (is_in_log(ha, command) && false) {"),
     # Limits.
-    ("config-too-large", "a configuration that an older member cannot store is taken",
-     "ha/config_size.c",
-     "member->level < CLUSTER_LEVEL_LARGE_CONFIG", "false"),
     # A new cluster.
     ("initdb-without-watchdog", "a node that could never be primary makes the cluster",
      "ha/leader/first_epoch.c", "if (status->watchdog_failed) {", "if (false) {"),
@@ -1414,7 +1409,7 @@ MUTANTS: list[tuple[str, ...]] = [
     ("rule-42-store", "an emptied store answers for its member", "raft/recover.c",
      "peer->mate_incarnation == member->incarnation && ", ""),
     ("rule-42-hears", "a member answers although it hears no leader", "ha/era.c",
-     "status->heard_primary_ms == HEARD_MS ||", "true ||"),
+     " && status->heard_primary_ms == HEARD_MS);", ");"),
     ("rule-42-again", "a few voters that were without a leader do not ask again", "ha/era.c",
      "if (era_heard_primary_ms(ha) == 0 && !ha_is_alone(ha)) {", "if (false) {"),
     ("era-waits", "a restarted voter waits for the primary that begins an era",

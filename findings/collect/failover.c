@@ -25,9 +25,7 @@ static void collect_sync(
     const struct ha_dynamic *dynamic = &ha->dynamic;
     const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
 
-    if (sync_is_held_up(ha)) {
-        findings_add(found, FINDING_SYNC_NEEDS_UPGRADE);
-    } else if (sync_is_kept_from_all(ha)) {
+    if (sync_is_kept_from_all(ha)) {
         findings_add(
             found, FINDING_SYNC_SITE_EMPTY,
             dynamic->sync_strict ? "commits hang"
@@ -71,9 +69,6 @@ static void collect_from_primary(
         findings_find(found, FINDING_OLDER_COMMITS_WAIT, NULL)) {
         collect_paused(ha, found);
     }
-    if (ha->dynamic.pause && ha->cluster.pause_index == 0 && !leader_all_know(ha, COMMAND_PAUSE)) {
-        findings_add(found, FINDING_PAUSE_NEEDS_UPGRADE);
-    }
     if (primary->status.commits_alone && sync_is_wanted(ha)) {
         findings_add(found, FINDING_SOME_COMMITS_ASYNC);
     }
@@ -94,8 +89,6 @@ static void collect_copies(
             status->slots_wait && !ha->dynamic.pause
                 ? "wait until the daemon has restarted its PostgreSQL to load the copy"
                 : "wait; if this lasts, the reason appears here");
-    } else if (candidates_lacks_slots(ha, status)) {
-        findings_add(found, FINDING_SLOT_COPY_NEEDS_UPGRADE);
     }
 }
 

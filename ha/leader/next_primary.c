@@ -565,13 +565,9 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
         nobody_can(ha, fenced); /* It may have stopped, and its node be out of the membership. */
         return;
     }
-    if (ha->dynamic.standby_cluster && !leader_all_know_standby(ha)) {
-        leader_say_no_grant(
-            ha,
-            "install the newest pgbaton on all nodes: an older one cannot run a standby cluster");
-        if (basis != BASIS_PROOF) {
-            nobody_can(ha, fenced); /* One that lost its store has not told its version yet. */
-        }
+    if (ha->dynamic.standby_cluster && ha->cluster.last.epoch == 0 && !ha_knows_all_voters(ha)) {
+        leader_say_no_grant(ha, "start all nodes: a new standby cluster waits for every voter");
+        nobody_can(ha, fenced); /* One that lost its store has to become a member first. */
         return;
     }
     describe_choice(ha, input, reason, sizeof reason, node);

@@ -118,15 +118,14 @@ bool votes_keeps_mark(const struct ha *ha, const struct ha_raft_member *member)
 {
     const struct ha_status *status = ha_fresh_status(ha, member->id);
 
-    return leader_all_have_level(ha, CLUSTER_LEVEL_VOTES) && ha_votes_when_whole(ha, member) &&
+    return ha_knows_all_voters(ha) && ha_votes_when_whole(ha, member) &&
            (member->voter || status == NULL || !status->novote);
 }
 
-/* An older version would not wait for a primary that leaves too, so that one takes the votes. */
+/* While a voter is unknown, nobody waits for a primary that leaves too, so it takes the votes. */
 static bool stays(const struct ha *ha, uint64_t node)
 {
-    return ha_stays(ha, node) ||
-           (node == ha->self && !leader_all_have_level(ha, CLUSTER_LEVEL_VOTES));
+    return ha_stays(ha, node) || (node == ha->self && !ha_knows_all_voters(ha));
 }
 
 /* A membership counts at once. So a voter that may be gone loses its vote first, while the others
@@ -248,10 +247,8 @@ void votes_tick(struct ha *ha, bool may_change)
 {
     const struct roll roll = call_roll(ha);
     const bool serves = ha_is_mine(ha) && ha->cluster.phase == CLUSTER_SERVING;
-    /* An older version would not wait for its release, and in a pause the primary needs no
-     * majority. */
-    const bool may_take =
-        serves && leader_all_have_level(ha, CLUSTER_LEVEL_LEAVE) && !pause_is_set(ha);
+    /* In a pause the primary needs no majority. */
+    const bool may_take = serves && ha_knows_all_voters(ha) && !pause_is_set(ha);
     const bool takes = may_take && must_take_votes(ha, &roll);
     const uint64_t next_voter = find_next_voter(ha, &roll);
 

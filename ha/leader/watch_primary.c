@@ -201,7 +201,7 @@ static bool somebody_awaits_wal(const struct ha *ha, const struct ha_stopped *st
 /* Its daemon is being stopped, and no node takes over. */
 static void after_leaving(struct ha *ha, const struct ha_stopped *stopped, uint64_t since_ms)
 {
-    const bool is_shutdown = leader_all_have_level(ha, CLUSTER_LEVEL_VOTES) &&
+    const bool is_shutdown = ha_knows_all_voters(ha) &&
                              !ha_some_server_stays(ha, ha->cluster.last.node) && has_same_files(ha);
 
     if (is_shutdown && since_ms < END_PATIENCE_MS &&

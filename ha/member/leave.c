@@ -33,7 +33,7 @@ void leave_ask(struct ha *ha)
 bool leave_lingers(const struct ha *ha)
 {
     return ha->leaving && time_since(ha->now_ms, ha->leaving_ms) < LINGER_MS &&
-           leader_all_have_level(ha, CLUSTER_LEVEL_VOTES);
+           ha_knows_all_voters(ha);
 }
 
 /* Its successor would be alone. If that one were stopped a moment later, no other node would have
@@ -163,8 +163,8 @@ static bool may_be_released(const struct ha *ha)
                             leader->no_grant_reason[0] != '\0';
 
     return ha->raft.member && ha->cluster.phase != CLUSTER_NONE && !nobody_can &&
-           !pause_stands(ha) && leader_all_have_level(ha, CLUSTER_LEVEL_LEAVE) &&
-           !is_shut_down(ha) && (hears_other_voters(ha) || owes_vote(ha));
+           !pause_stands(ha) && ha_knows_all_voters(ha) && !is_shut_down(ha) &&
+           (hears_other_voters(ha) || owes_vote(ha));
 }
 
 /* A primary that leaves too needs this vote until it has stopped. */

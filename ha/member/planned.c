@@ -118,13 +118,11 @@ static uint64_t find_held_rate(const struct ha *ha, uint64_t node)
     return status->replay_rate != 0 ? status->replay_rate : REPLAY_ASSUMED_RATE;
 }
 
-/* Each version that can warm a cache also archives a backlog. */
 static bool can_archive(const struct ha *ha, const struct cluster_member *member)
 {
     const struct ha_status *status = ha_known_status(ha, member->id);
 
-    return member->level >= CLUSTER_LEVEL_WARM && status != NULL &&
-           strstr(status->pending_restart_reason, "archive_mode") == NULL;
+    return status != NULL && strstr(status->pending_restart_reason, "archive_mode") == NULL;
 }
 
 static void begin(struct ha *ha, const char *why)
@@ -142,7 +140,6 @@ static void begin(struct ha *ha, const char *why)
 
     if (next != NULL && !is_urgent) {
         action.successor.node = next->id;
-        action.successor.can_warm = next->level >= CLUSTER_LEVEL_WARM;
         action.successor.can_archive = can_archive(ha, next);
         action.successor.held_rate = find_held_rate(ha, next->id);
         text_copy_cut(action.successor.name, sizeof action.successor.name, next->name);

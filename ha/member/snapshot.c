@@ -98,14 +98,6 @@ static void choose_replica(
     }
 }
 
-/* The first release ignores a question for WAL, so a wait for its answer would never end. */
-static bool can_answer(const struct ha *ha, uint64_t node)
-{
-    const struct cluster_member *member = cluster_find(&ha->cluster, node);
-
-    return member == NULL || member->level >= CLUSTER_LEVEL_ERA;
-}
-
 /* False if no comparison is due. */
 static bool plan_comparison(const struct ha *ha, struct pg_action *action)
 {
@@ -129,9 +121,7 @@ static bool plan_comparison(const struct ha *ha, struct pg_action *action)
     if (facts->run == PG_RUN_STOPPED && facts->wal_end.lsn != 0) {
         action->end.lsn = u64_min(action->end.lsn, facts->wal_end.lsn);
     }
-    return action->end.lsn != 0 &&
-           can_answer(
-               ha, action->upstream.node != 0 ? action->upstream.node : ha->cluster.last.node);
+    return action->end.lsn != 0;
 }
 
 bool snapshot_holds_back(struct ha *ha)

@@ -60,7 +60,7 @@ static struct verdict why_not_held(const struct ha *ha)
     if (!outage_may_suspend(ha)) {
         return stopped_because(
             "no majority has confirmed it as the primary, and it cannot be kept frozen instead, "
-            "because retry_timeout is 0 or a member runs an older version");
+            "because retry_timeout is 0 or a voter has never been heard");
     }
     if (facts->freeze.is_frozen &&
         time_since(ha->now_ms, facts->freeze.since_ms) >= ha->dynamic.retry_timeout_ms) {

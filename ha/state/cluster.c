@@ -1260,41 +1260,6 @@ uint64_t command_epoch(const struct command *command)
     UNREACHABLE();
 }
 
-uint32_t command_level(enum command_kind kind)
-{
-    /* RECOVERED has none: only one node is left then, and later cluster_level_in_use() counts. */
-    if (kind == COMMAND_OVER) {
-        return 4;
-    }
-    if (kind == COMMAND_PAUSE || kind == COMMAND_RESUME) {
-        return 3;
-    }
-    if (kind == COMMAND_SYNC_BESIDE || kind == COMMAND_SYNC_ALONE) {
-        return 2;
-    }
-    return kind == COMMAND_POSITION ? 1 : 0;
-}
-
-uint32_t cluster_level_in_use(const struct cluster *cluster)
-{
-    if (cluster->config_size >= CLUSTER_SMALL_CONFIG_SIZE) {
-        return CLUSTER_LEVEL_LARGE_CONFIG;
-    }
-    if (cluster->era_epoch != 0) {
-        return CLUSTER_LEVEL_ERA;
-    }
-    if (cluster->last.standby) {
-        return CLUSTER_LEVEL_STANDBY;
-    }
-    if (!cluster_older_is_over(cluster) && cluster->last.proven) {
-        return command_level(COMMAND_OVER);
-    }
-    if (cluster->pause_index != 0) {
-        return command_level(COMMAND_RESUME);
-    }
-    return cluster->sync_count > 0 ? command_level(COMMAND_SYNC_ALONE) : 0;
-}
-
 /* Rule 19: the commands about epochs, pauses and the membership, and about the node that may run
  * initdb. Those about ttl are not among them, because code that waits for a ttl looks at the log
  * itself (rule 3). */

@@ -32,13 +32,10 @@
  * many. If the list is full all the same, some rules are merged. */
 #define CLUSTER_SYNC_MAX 32
 
-/* The level of commands that this version knows. Each member reports its own. Level 0 is revision
- * 8dcf003, level 1 adds COMMAND_POSITION, level 2 the rules for synchronous commits, level 3 the
- * pause, level 4 grants that are proven and those of a standby cluster, and level 5 eras. Level 6
- * adds suspended primaries, nodes that announce that they leave, and events. Level 7 adds the two
- * states of the votes, the record of a shutdown, eras that keep members, and requests for a site.
- * Level 8 adds the safe defaults that a node of 0.7.0 would get wrong. */
-#define CLUSTER_LEVEL 8
+/* Each member reports its level. A behaviour that the previous release would get wrong begins when
+ * all members have the level that adds it. Stored member tables have levels from 0 on. */
+#define CLUSTER_LEVEL               8
+#define CLUSTER_LEVEL_SAFE_DEFAULTS 8
 
 /* What the cluster knows of one member. Raft has its own membership. */
 struct cluster_member {
@@ -319,26 +316,6 @@ const char *cluster_flaw(const struct cluster *cluster);
 /* The epoch of the command, or 0 if it has none. The highest one in the log is the member's
  * epoch. */
 uint64_t command_epoch(const struct command *command);
-
-/* A leader proposes this kind only when every member has at least this level. */
-uint32_t command_level(enum command_kind kind);
-/* A version before this one would promote the grantee of a standby cluster. */
-#define CLUSTER_LEVEL_STANDBY 4
-#define CLUSTER_LEVEL_ERA     5
-#define CLUSTER_LEVEL_SUSPEND 6
-#define CLUSTER_LEVEL_LEAVE   6
-#define CLUSTER_LEVEL_EVENTS  6
-#define CLUSTER_LEVEL_VOTES   7
-#define CLUSTER_LEVEL_WARM    7
-#define CLUSTER_LEVEL_SITES   7
-
-#define CLUSTER_LEVEL_FAILOVER_SLOTS 7
-#define CLUSTER_LEVEL_SAFE_DEFAULTS  8
-/* A version before this one takes no configuration of CLUSTER_SMALL_CONFIG_SIZE bytes or more. */
-#define CLUSTER_LEVEL_LARGE_CONFIG 6
-#define CLUSTER_SMALL_CONFIG_SIZE  49152u
-/* A member needs this level to understand the state as it is now. */
-uint32_t cluster_level_in_use(const struct cluster *cluster);
 
 /* True if the daemon must apply this command before it acts on anything (rule 19). */
 bool command_is_binding(const struct command *command);

@@ -18,7 +18,7 @@
  *   For a safer default, a new cluster stores the safe value. A value that the user wrote stays.
  * - A new field of the state must be at the top level of its map. There, a version that does not
  *   know the field keeps it (cluster.unknown).
- * - A new kind of command, or a new meaning of an old one, gets a level (command_level()).
+ * - A new kind of command, or a new meaning of an old one, gets a level (CLUSTER_LEVEL).
  */
 #ifndef PGBATON_HA_FIELDS_MSGPACK_H
 #define PGBATON_HA_FIELDS_MSGPACK_H

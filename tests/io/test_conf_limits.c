@@ -237,8 +237,6 @@ static void add_others(struct text *page)
         {"a settings file", CONF_FILE_BYTES, "bytes", "refused"},
         {"a settings file", 1000, "anchors", "refused"},
         {"YAML and JSON", TREE_DEPTH_MAX, "levels", "refused"},
-        {"the dynamic configuration while a member runs an older version", CLUSTER_SMALL_CONFIG_SIZE
-         - 1, "bytes as JSON", "refused, with that member's name"},
         {"a cluster", RAFT_MEMBERS_MAX, "members", "refused"},
         {"a cluster", RAFT_VOTERS_MAX, "voters", "further members have no vote"},
         {"a request", SERVER_BODY_MAX, "bytes in the body", "status 413"},

@@ -442,17 +442,12 @@ static void test_what_may_not_be_asked_for_is_refused(void **state)
 {
     const struct command grant = {.kind = COMMAND_GRANT, .node = 3, .id = 7};
     const struct command newer = {.kind = COMMAND_NONE, .id = 8};
-    const struct command position = {.kind = COMMAND_POSITION, .id = 9};
 
     (void)state;
     lab_ask(lab, 1, &grant);
     assert_reply(1, 7, 412, "this is an internal command, which only the Raft leader may give");
     lab_ask(lab, 1, &newer);
     assert_reply(1, 8, 412, "the leader runs an older version, which does not know this request");
-    lab_node(lab, 3)->old_version = "0.1.0";
-    lab_run(lab, 2000);
-    lab_ask(lab, 1, &position);
-    assert_reply(1, 9, 412, "a member runs an older version, which does not know this request");
 }
 
 static void test_without_a_leader_the_one_who_asks_is_told_in_the_end(void **state)
@@ -506,30 +501,6 @@ static void test_too_many_asks_at_a_time_are_turned_away(void **state)
 
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
-static void test_a_large_configuration_waits_until_no_member_is_old(void **state)
-{
-    static char text[CLUSTER_SMALL_CONFIG_SIZE + 1];
-
-    (void)state;
-    lab_node(lab, 3)->old_version = "0.1.0";
-    lab_run(lab, 2000);
-    memset(text, ' ', sizeof text - 1);
-    ask(2, configuration(text, 1, 7));
-    assert_reply(
-        2, 7, 400, "member \"n3\" takes a configuration of at most 49151 bytes; upgrade it first");
-    ask(2, configuration(&text[1], 1, 8));
-    lab_run(lab, 100);
-    assert_reply(2, 8, 200, "configuration changed");
-    assert_true(cluster_level_in_use(lab_cluster(lab)) < CLUSTER_LEVEL_LARGE_CONFIG);
-
-    lab_node(lab, 3)->old_version = NULL;
-    lab_run(lab, 2000);
-    ask(2, configuration(text, 2, 9));
-    lab_run(lab, 100);
-    assert_reply(2, 9, 200, "configuration changed");
-    assert_int_equal(cluster_level_in_use(lab_cluster(lab)), CLUSTER_LEVEL_LARGE_CONFIG);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -559,7 +530,6 @@ int main(void)
         TEST(test_without_a_leader_the_one_who_asks_is_told_in_the_end),
         TEST(test_without_a_majority_the_one_who_asks_is_told_so),
         TEST(test_too_many_asks_at_a_time_are_turned_away),
-        TEST(test_a_large_configuration_waits_until_no_member_is_old),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

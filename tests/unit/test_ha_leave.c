@@ -253,15 +253,17 @@ static void test_no_vote_is_taken_in_a_pause(void **state)
     assert_serves_on(PRIMARY);
 }
 
-static void test_no_vote_is_taken_beside_an_older_version(void **state)
+static void test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_taken(void **state)
 {
     (void)state;
     start(3);
     lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2000);
     lab_power_off(lab, 3);
-    assert_in_range(stop("2"), 0, SOON_MS);
-    assert_voters("123");
+    lab_run(lab, 2 * TTL_MS);
+    assert_int_equal(cluster_find(lab_cluster(lab), 3)->level, 0);
+    (void)stop("2");
+    assert_voters("1");
 }
 
 static void test_a_slow_primary_keeps_its_lease_while_all_nodes_stop(void **state)
@@ -539,7 +541,7 @@ int main(void)
         cmocka_unit_test(test_a_node_that_is_not_released_ends_after_eight_seconds),
         cmocka_unit_test(test_a_node_without_a_majority_does_not_wait),
         cmocka_unit_test(test_no_vote_is_taken_in_a_pause),
-        cmocka_unit_test(test_no_vote_is_taken_beside_an_older_version),
+        cmocka_unit_test(test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_taken),
         cmocka_unit_test(test_a_slow_primary_keeps_its_lease_while_all_nodes_stop),
         cmocka_unit_test(test_the_replicas_wait_for_the_last_primary),
         cmocka_unit_test(test_the_last_primary_starts_without_a_recovery),

@@ -257,24 +257,6 @@ static void test_people_read_of_a_missing_copy_and_of_the_restart_for_it(void **
     assert_told(2, "does not stream from the primary");
 }
 
-/* Its daemon makes no copies of such slots, and so it never says that it lacks one. */
-static void test_a_replica_of_an_older_version_has_no_copy_of_a_slot_with_failover(void **state)
-{
-    (void)state;
-    running(3);
-    lab_node(lab, 2)->old_version = "0.1.0";
-    lab_run(lab, 15000);
-    ha_view(lab_node(lab, PRIMARY)->ha, lab->now_ms, &view);
-    assert_int_equal(view.forecast.successor, 2);
-    lab_node(lab, PRIMARY)->pg.facts.failover_slots = 7;
-    lab_run(lab, 2000);
-    assert_told(2, "its version of pgbaton does not copy");
-    assert_int_equal(view.forecast.successor, 3);
-    lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
-    lab_run(lab, 20000);
-    assert_int_equal(lab_primary(lab), PRIMARY);
-}
-
 static bool is_promoting(const struct lab *cluster)
 {
     return cluster->nodes[1].pg.action.kind == PG_ACTION_PROMOTE ||
@@ -313,7 +295,6 @@ int main(void)
         cmocka_unit_test(test_an_idle_slot_ranks_a_replica_lower_and_refuses_no_switchover),
         cmocka_unit_test(test_no_replica_restarts_during_a_switchover_that_can_go_on),
         cmocka_unit_test(test_people_read_of_a_missing_copy_and_of_the_restart_for_it),
-        cmocka_unit_test(test_a_replica_of_an_older_version_has_no_copy_of_a_slot_with_failover),
         cmocka_unit_test(test_the_next_primary_knows_which_slots_a_dead_one_never_made),
     };
 

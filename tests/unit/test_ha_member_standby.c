@@ -196,8 +196,7 @@ static void test_a_standby_cluster_with_nothing_but_forks_gets_a_leader(void **s
     lab_until(lab, lab_all_follow_outside, 60000);
 }
 
-/* Nobody knows its version before it is a member again, so it has to become one without a leader.
- */
+/* A new standby cluster waits for every voter, so it has to become a member without a leader. */
 static void test_a_voter_that_lost_its_store_before_it_spoke_is_let_in(void **state)
 {
     (void)state;
@@ -502,20 +501,6 @@ static void test_a_server_that_is_not_consistent_yet_asks_whom_it_is_to_follow(v
     assert_int_equal(pg->clone_count, 1); /* The numbers are the same: pg_rewind would see none. */
 }
 
-/* It would take the grant of a standby cluster for one of its own. */
-static void test_a_member_of_an_older_version_keeps_the_primary_as_it_is(void **state)
-{
-    (void)state;
-    lab_node(lab, 3)->old_version = "0.1.0";
-    lab_run(lab, 2 * TTL_MS);
-    configure(true);
-    lab_run(lab, 5 * TTL_MS);
-    assert_int_equal(lab_primary(lab), 1);
-    lab_node(lab, 3)->old_version = NULL;
-    lab->outside.pg.lsn = lab_node(lab, 1)->pg.lsn + 1000000;
-    lab_until(lab, lab_all_follow_outside, 10000);
-}
-
 /* While a replica is down, the other site fails over and goes on without the last WAL of it. */
 static struct lab_pg *start_a_replica_with_lost_wal(bool hides_end)
 {
@@ -733,8 +718,6 @@ int main(void)
             test_a_leader_that_cannot_be_rewound_names_the_setting_that_helps, begin_as_primary),
         cmocka_unit_test_setup(
             test_what_the_primary_outside_does_not_have_is_rewound, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_a_member_of_an_older_version_keeps_the_primary_as_it_is, begin_as_primary),
         cmocka_unit_test_setup(test_wal_that_is_not_replayed_yet_is_compared_too, begin_as_standby),
         cmocka_unit_test_setup(
             test_a_replica_that_followed_before_it_knew_its_end_asks_again, begin_as_standby),

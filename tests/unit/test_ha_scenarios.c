@@ -3088,21 +3088,6 @@ static bool is_revoked(const struct lab *any)
     return lab_cluster(any)->phase == CLUSTER_REVOKED;
 }
 
-/* As long as one member is of an older version, the position is in the daemons' memory only. */
-static void test_beside_an_older_version_the_daemons_still_know_the_position(void **state)
-{
-    (void)state;
-    running(3);
-    lab_node(lab, 3)->old_version = "0.1.0";
-    lab_run(lab, 2000);
-    lab_power_off(lab, 1);
-    lab_until(lab, is_revoked, 2 * TTL_MS);
-    tell_late();
-    lab_run(lab, 6 * TTL_MS);
-    assert_int_equal(lab_count(lab, COMMAND_POSITION), 0);
-    assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
-}
-
 /* --- What the state remembers of the last primary. --- */
 
 #define FAR_BYTES (45u << 20)
@@ -3246,27 +3231,6 @@ static void test_a_position_that_cannot_be_decided_is_proposed_once(void **state
         }
     }
     assert_int_equal(count, 0);
-}
-
-/* It would skip the command, and say so in its log each time. */
-static void test_a_new_command_waits_until_every_member_knows_it(void **state)
-{
-    (void)state;
-    running(3);
-    lab_node(lab, 3)->old_version = "0.1.0";
-    lab_run(lab, 2000);
-    fall_behind();
-    lab_run(lab, 10000);
-    assert_int_equal(lab_count(lab, COMMAND_POSITION), 0);
-    lab_node(lab, 3)->old_version = NULL;
-    lab_run(lab, 5000);
-    assert_int_equal(lab_count(lab, COMMAND_POSITION), 1);
-    /* A member that is down has said it before, to whoever led then. */
-    lab_power_off(lab, 3);
-    restart_daemon(2);
-    lab_node(lab, 1)->pg.lsn += FAR_BYTES;
-    lab_run(lab, 5000);
-    assert_int_equal(lab_count(lab, COMMAND_POSITION), 2);
 }
 
 static void test_the_only_grantee_tries_again_after_a_failure(void **state)
@@ -4418,14 +4382,12 @@ int main(void)
         TEST(test_a_grantee_that_fails_is_left_out),
         TEST(test_after_a_failed_grant_nobody_is_chosen_who_lacks_too_much),
         TEST(test_a_position_that_comes_late_counts_all_the_same),
-        TEST(test_beside_an_older_version_the_daemons_still_know_the_position),
         TEST(test_restarted_daemons_promote_no_stale_replica),
         TEST(test_after_a_power_cut_of_all_the_last_primary_is_waited_for),
         TEST(test_an_operator_may_give_up_the_last_primary),
         TEST(test_a_larger_limit_lets_a_replica_take_over),
         TEST(test_the_position_is_kept_as_exactly_as_the_limit_asks_for),
         TEST(test_a_position_that_cannot_be_decided_is_proposed_once),
-        TEST(test_a_new_command_waits_until_every_member_knows_it),
         TEST(test_the_only_grantee_tries_again_after_a_failure),
         TEST(test_nodes_that_fail_at_once_wait_before_they_are_tried_again),
         TEST(test_a_node_that_fails_does_not_keep_the_others_from_their_turn),

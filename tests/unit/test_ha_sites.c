@@ -195,16 +195,6 @@ static void test_a_site_without_a_fit_member_is_refused(void **state)
     assert_non_null(strstr(answer, "\"n2\" is tagged nofailover"));
 }
 
-static void test_a_site_is_refused_while_a_member_would_ignore_it(void **state)
-{
-    (void)state;
-    place("aab");
-    lab_node(lab, 2)->old_version = "0.1.0";
-    settle();
-    assert_int_equal(ask(NULL, "b", 0), 412);
-    assert_non_null(strstr(answer, "older version"));
-}
-
 static bool old_primary_stops(const struct lab *any)
 {
     return any->nodes[0].pg.action.kind == PG_ACTION_STOP;
@@ -356,7 +346,6 @@ int main(void)
         cmocka_unit_test(test_the_member_is_chosen_when_the_time_has_come),
         cmocka_unit_test(test_a_candidate_goes_before_a_site),
         cmocka_unit_test(test_a_site_without_a_fit_member_is_refused),
-        cmocka_unit_test(test_a_site_is_refused_while_a_member_would_ignore_it),
         cmocka_unit_test(test_the_primary_goes_on_if_the_site_fails_during_the_switchover),
         cmocka_unit_test(test_the_leader_of_a_standby_cluster_moves_to_the_site),
         cmocka_unit_test(test_the_setting_says_for_which_sites_commits_wait),

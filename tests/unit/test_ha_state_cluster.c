@@ -359,7 +359,6 @@ static void test_a_node_alone_begins_an_era(void **state)
     APPLY(grant(epoch, A, false));
     assert_true(cluster_free_timeline(&cluster) > timeline + CLUSTER_ERA_TIMELINES);
     assert_int_equal(cluster_next_epoch(&cluster), epoch + 1);
-    assert_int_equal(cluster_level_in_use(&cluster), CLUSTER_LEVEL_ERA);
 }
 
 /* Else nobody would be the primary: in a pause only an operator replaces it. */

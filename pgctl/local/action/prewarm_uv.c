@@ -247,7 +247,7 @@ void warm_begin(struct local *local, local_step *next)
     const uint64_t share_ms = has_own_time(local) ? UINT64_MAX : catch_up_time_left(local) / 3 * 2;
     const uint64_t limit_ms = u64_min((uint64_t)local->dynamic.prewarm_timeout_ms, share_ms);
 
-    if (!local->action.successor.can_warm || limit_ms < POLL_MS || warm->has_job) {
+    if (local->action.successor.node == 0 || limit_ms < POLL_MS || warm->has_job) {
         next(local);
         return;
     }
