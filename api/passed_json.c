@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "findings/older.h"
 
 char *passed_print(const struct passed *passed)
 {
@@ -34,7 +33,7 @@ bool passed_parse(const char *bytes, size_t size, struct passed *passed, void **
 {
     json_t *root = json_loadb(bytes, size, 0, NULL);
     const char *id = NULL;
-    const char *meaning = NULL;
+    const char *meaning = "";
     int code = 0;
     char *end;
 
@@ -48,7 +47,7 @@ bool passed_parse(const char *bytes, size_t size, struct passed *passed, void **
     }
     passed->id = strtoull(id, &end, 16);
     passed->code = (uint32_t)code;
-    passed->meaning = meaning != NULL ? answer_code_find(meaning) : older_answer_code(passed->text);
+    passed->meaning = answer_code_find(meaning);
     return *end == '\0' && passed->id != 0 && code >= 0 && code < 600;
 }
 

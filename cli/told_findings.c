@@ -2,7 +2,6 @@
 
 #include "base/name.h"
 #include "cli/member.h"
-#include "findings/older.h"
 
 #define COPY(field, key) text_copy_short(field, sizeof(field), member_field(item, key))
 
@@ -48,22 +47,6 @@ static void read_item(const struct node *item, struct finding *finding)
     *finding = one;
 }
 
-/* `item` is a member or the cluster. Before version 0.3.0 a problem has no level. */
-static void read_problem(const struct node *item, bool is_member, struct findings *found)
-{
-    const char *level = member_field(item, "problem_level");
-    struct finding one;
-
-    finding_make(&one, older_problem_code(member_field(item, "problem")));
-    COPY(one.text, "problem");
-    one.subject[0] = one.remedy[0] = '\0';
-    one.level = level[0] != '\0' ? read_level(level)
-                : is_member && member_is_well(item) && one.code != FINDING_OLDER_COMMITS_WAIT
-                    ? FINDING_WARNING
-                    : FINDING_WRONG;
-    findings_put(found, &one);
-}
-
 const struct node *told_next(const struct node *cluster, const char *name, const struct node *item)
 {
     item = item == NULL ? member_first(cluster, "findings") : item->next;
@@ -76,9 +59,6 @@ const struct node *told_next(const struct node *cluster, const char *name, const
 void told_read(const struct node *cluster, const struct node *member, struct findings *found)
 {
     const char *name = member_field(member, "name");
-    const struct node *whose = member != NULL ? member : cluster;
-    struct finding worst;
-    size_t at = 0;
 
     *found = (struct findings){.records = ""};
     for (const struct node *item = NULL; (item = told_next(cluster, name, item)) != NULL;) {
@@ -86,10 +66,6 @@ void told_read(const struct node *cluster, const struct node *member, struct fin
 
         read_item(item, &one);
         findings_put(found, &one);
-    }
-    if (member_field(whose, "problem")[0] != '\0' &&
-        (!findings_next(found, &at, &worst) || worst.level == FINDING_NOTE)) {
-        read_problem(whose, member != NULL, found);
     }
 }
 

@@ -1,8 +1,5 @@
 /*
  * cli/told_findings.h - the findings that GET /cluster tells. Pure.
- *
- * A daemon of version 0.3.0 or older tells only sentences. They get their codes here, so that no
- * command has to read a sentence.
  */
 #ifndef PGBATON_CLI_TOLD_FINDINGS_H
 #define PGBATON_CLI_TOLD_FINDINGS_H

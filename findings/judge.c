@@ -15,7 +15,6 @@ static const struct {
   /* clang-format off */
     {FINDING_DATA_BROKEN,            FINDING_DATA_FAULT,             false},
     {FINDING_DATA_BROKEN,            FINDING_CLONE_HELD_BACK,        false},
-    {FINDING_DATA_BROKEN,            FINDING_OLDER_TROUBLE,          false},
     {FINDING_CANNOT_SERVE,           FINDING_ALL_LOGINS_FAIL,        false},
     {FINDING_DISK_FULL,              FINDING_DISK_NEARLY_FULL,       false},
     {FINDING_DISK_FULL,              FINDING_WAL_VOLUME_NEARLY_FULL, false},

@@ -2,21 +2,13 @@
 
 #include <string.h>
 
+#include "base/attr.h"
 #include "base/text.h"
 #include "base/words.h"
 
 static bool contains(const char *text, const char *words)
 {
     return strstr(text, words) != NULL;
-}
-
-enum finding_code older_problem_code(const char *problem)
-{
-    return text_starts_with(problem, WORDS_COMMITS_WAIT)       ? FINDING_OLDER_COMMITS_WAIT
-           : text_starts_with(problem, WORDS_DAEMON_STOPPED)   ? FINDING_DAEMON_STOPPED
-           : text_starts_with(problem, WORDS_NO_WAL_FROM_SITE) ? FINDING_NO_WAL_FROM_SITE
-           : contains(problem, WORDS_NO_START)                 ? FINDING_LINE_STOPS_START
-                                                               : FINDING_OLDER_TROUBLE;
 }
 
 bool older_proof_holds(const char *proof)

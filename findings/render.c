@@ -11,7 +11,6 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "base/words.h"
-#include "findings/older.h"
 
 #define ARGS_MAX 8
 
@@ -227,7 +226,7 @@ void findings_print(const struct findings *list, char *target, size_t size)
     }
 }
 
-/* --- The texts of releases up to 0.3.0. --- */
+/* --- The summaries of GET /state. --- */
 
 #define APPEND(field, sentence) (void)append(field, sizeof(field), sentence)
 
@@ -236,53 +235,17 @@ void findings_to_texts(const struct findings *list, struct finding_texts *texts)
     char sentence[FINDING_SENTENCE_SIZE];
     struct finding one;
 
-    texts->cause[0] = texts->obstacle[0] = texts->risk[0] = '\0';
     texts->settings[0] = texts->trouble[0] = '\0';
     for (size_t at = 0; findings_next(list, &at, &one);) {
-        /* These nodes read of commits in `progress`. */
+        /* Waiting commits are reported in `progress`. */
         if (one.level == FINDING_NOTE || one.topic == TOPIC_COMMITS) {
             continue;
         }
         (void)finding_sentence(&one, sentence, sizeof sentence);
-        if ((one.traits & FINDING_SHUTS_OUT) != 0) {
-            APPEND(texts->obstacle, sentence);
-        }
-        if ((one.traits & FINDING_CAUSE) != 0) {
-            APPEND(texts->cause, sentence);
-        }
         if ((one.traits & FINDING_SETTING) != 0) {
-            /* The reader puts these words before it. */
             APPEND(texts->settings, &sentence[strnlen(sentence, strlen(NOT_IN_EFFECT))]);
         } else if ((one.traits & FINDING_RISK) == 0) {
             APPEND(texts->trouble, sentence);
-        } else if ((one.traits & FINDING_SHUTS_OUT) == 0) {
-            APPEND(texts->risk, sentence);
         }
     }
-}
-
-static void add_text(struct findings *list, enum finding_code code, const char *text)
-{
-    if (text[0] != '\0') {
-        findings_add(list, code, text);
-    }
-}
-
-void findings_from_texts(
-    struct findings *list, const struct finding_texts *texts, const char *progress)
-{
-    const bool is_told =
-        text_equal(texts->trouble, texts->obstacle) || text_equal(texts->trouble, texts->cause);
-
-    if (older_problem_code(progress) == FINDING_OLDER_COMMITS_WAIT) {
-        add_text(list, FINDING_OLDER_COMMITS_WAIT, progress);
-    }
-    add_text(list, FINDING_OLDER_CAUSE, texts->cause);
-    add_text(
-        list,
-        text_equal(texts->trouble, texts->obstacle) ? FINDING_OLDER_FLAW : FINDING_OLDER_OBSTACLE,
-        texts->obstacle);
-    add_text(list, FINDING_OLDER_TROUBLE, is_told ? "" : texts->trouble);
-    add_text(list, FINDING_OLDER_SETTING, texts->settings);
-    add_text(list, FINDING_OLDER_RISK, texts->risk);
 }

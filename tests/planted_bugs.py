@@ -731,8 +731,6 @@ MUTANTS: list[tuple[str, ...]] = [
      "alike == FINDINGS_ALIKE", "alike > FINDINGS_MAX"),
     ("finding-detail-travels", "a status carries users' data", "findings/collect/own.c",
      "if (!with_details) {", "if (!with_details && false) {"),
-    ("finding-older-commits", "commits wait on an older primary, and the verdict is a warning",
-     "findings/render.c", "FINDING_OLDER_COMMITS_WAIT, progress", "FINDING_OLDER_RISK, progress"),
     ("refusal-one-way", "a deleted socket passes for a server that lets nobody in",
      "pgctl/sql/fitness.c", "UNEXPLAINED && by_tcp", "UNEXPLAINED || by_tcp"),
     ("refusal-too-many", "max_connections makes a primary unfit",

@@ -68,24 +68,13 @@ function wordsOf(cluster, finding) {
 }
 
 /**
- * Behind a load balancer the answer may be that of an older node, which has no outlook.
- * @param {Cluster} cluster
- * @returns {Finding[]}
- */
-function outlookOf({ outlook, pause, losses, forecast }) {
-    const text = "the node that answers is older than this page, and tells of a pause, a loss or no failover";
-    const hasSome = pause || losses || forecast?.state === "none";
-    return outlook ?? (hasSome ? [{ code: "older_trouble", level: "warning", text, remedy: "run `pgbatonctl check`" }] : []);
-}
-
-/**
  * The worst problem comes first.
  * @param {Cluster} cluster
  */
 export function findProblems(cluster) {
     const order = ["wrong", "warning", "busy"];
     /** @type {Problem[]} */
-    const all = [...outlookOf(cluster), ...cluster.findings ?? []].filter(({ level }) => level !== "note").map((finding) => ({
+    const all = [...cluster.outlook ?? [], ...cluster.findings ?? []].filter(({ level }) => level !== "note").map((finding) => ({
         level: finding.urgent ? "wrong" : "warning",
         subject: finding.member ?? "Cluster",
         text: textOf(finding),

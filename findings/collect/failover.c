@@ -65,8 +65,7 @@ static void collect_paused(const struct ha *ha, struct findings *found)
 static void collect_from_primary(
     const struct ha *ha, const struct ha_member_view *primary, struct findings *found)
 {
-    if (primary->waits_for_none || findings_find(found, FINDING_COMMITS_WAIT, NULL) ||
-        findings_find(found, FINDING_OLDER_COMMITS_WAIT, NULL)) {
+    if (primary->waits_for_none || findings_find(found, FINDING_COMMITS_WAIT, NULL)) {
         collect_paused(ha, found);
     }
     if (primary->status.commits_alone && sync_is_wanted(ha)) {

@@ -148,7 +148,7 @@ static void collect_standby(
 
 /* --- Any server. --- */
 
-/* Older versions read some findings only in `progress`, so it may repeat one. */
+/* `progress` may repeat a finding. */
 static void collect_waiting(const struct ha_status *status, struct findings *found)
 {
     char sentence[sizeof status->progress];
@@ -230,8 +230,7 @@ static void collect_broken(const struct ha_status *status, struct findings *foun
 {
     struct finding fault;
     struct finding held;
-    const bool knows_why = findings_find(found, FINDING_DATA_FAULT, &fault) ||
-                           findings_find(found, FINDING_OLDER_TROUBLE, &fault);
+    const bool knows_why = findings_find(found, FINDING_DATA_FAULT, &fault);
 
     findings_add(
         found, FINDING_DATA_BROKEN, or_its_log(knows_why ? fault.text : ""),

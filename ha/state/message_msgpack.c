@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/number.h"
-#include "findings/render.h"
 #include "ha/state/fields_msgpack.h"
 #include "ha/state/status_fields.h"
 
@@ -38,29 +37,20 @@ static const struct field status_fields[] = {
 };
 static const struct field_table status_table = FIELD_TABLE("status", status_fields);
 
-/* What a status has beside its findings: their texts for releases up to 0.3.0, which know no
- * others, and how many are left out. */
+/* What a status has beside its findings: how many are left out. */
 struct summary {
-    struct finding_texts texts;
     uint32_t left_out;
 };
 
 static const struct field summary_fields[] = {
-    FIELD_SENTENCE("settings.refused", struct summary, texts.settings),
-    FIELD_TEXT("obstacle", struct summary, texts.obstacle),
-    FIELD_TEXT("risk", struct summary, texts.risk),
-    FIELD_SENTENCE("trouble", struct summary, texts.trouble),
-    FIELD_WHY("cause", struct summary, texts.cause),
     FIELD_UINT("findings.more", struct summary, left_out),
 };
 static const struct field_table summary_table = FIELD_TABLE("status", summary_fields);
 
 static void pack_status(msgpack_packer *packer, const struct ha_status *status, uint32_t count)
 {
-    struct summary summary;
+    const struct summary summary = {.left_out = findings_left_out(&status->findings)};
 
-    findings_to_texts(&status->findings, &summary.texts);
-    summary.left_out = findings_left_out(&status->findings);
     fields_pack_key(packer, "status");
     (void)msgpack_pack_map(packer, count + fields_count(&summary_table, &summary));
     fields_pack(packer, &status_table, status);
@@ -73,10 +63,6 @@ static enum status read_status(const msgpack_object *map, struct ha_status *told
     enum status status = fields_read(map, &status_table, told, err);
 
     status = status != STATUS_OK ? status : fields_read(map, &summary_table, &summary, err);
-    if (status == STATUS_OK && told->findings.records[0] == '\0') {
-        findings_from_texts(&told->findings, &summary.texts, told->progress);
-        told->clients.are_shut_out |= summary.texts.obstacle[0] != '\0';
-    }
     told->findings.left_out[TOPIC_OTHER].count = (uint16_t)u64_min(summary.left_out, UINT16_MAX);
     return status;
 }

@@ -11,8 +11,8 @@ static enum finding_level check_list(const struct sim_node *node, const struct f
     struct finding one;
 
     for (size_t at = 0; findings_next(list, &at, &one);) {
-        if (one.code == FINDING_UNKNOWN || one.topic == TOPIC_OLDER ||
-            strchr(one.text, '?') != NULL || strchr(one.remedy, '?') != NULL) {
+        if (one.code == FINDING_UNKNOWN || strchr(one.text, '?') != NULL ||
+            strchr(one.remedy, '?') != NULL) {
             sim_fail(node->world, node, "VERDICT: %s has lost something: %s", one.name, one.text);
         }
         worst = one.level > worst ? one.level : worst;

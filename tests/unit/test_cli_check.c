@@ -259,42 +259,36 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
         enum check_state want;
         const char *part;
     } cases[] = {
-        {CLUSTER,      "\"scope\"",                                                            "\"pause\": true, \"scope\"",                                CHECK_WARNING, "pgbatonctl resume"                             },
-        {CLUSTER,      "\"scope\"",                                                            "\"problem\": \"no majority\", \"scope\"",                   CHECK_WRONG,
-         "no majority"                                                                                                                                                                                                     },
-        {CLUSTER,      "\"leader\"",                                                           "\"replica\"",                                               CHECK_WRONG,   "no node is primary"                            },
-        {CLUSTER,      "\"streaming\"",                                                        "\"unknown\"",                                               CHECK_WRONG,   "pgbatonctl member remove n2"                   },
-        {CLUSTER,      "\"streaming\"",                                                        "\"streaming\", \"problem\": \"its replay is paused\"",
-         CHECK_WARNING,                                                                                                                                                    "its replay is paused"                          },
-        {CLUSTER,      "\"streaming\"",                                                        "\"starting\"",                                              CHECK_WARNING, "n2  replica, starting"                         },
-        {CLUSTER,      "\"streaming\"",                                                        "\"streaming\", \"pending_restart\": true",                  CHECK_WARNING,
-         "pgbatonctl restart demo n2"                                                                                                                                                                                      },
+        {CLUSTER,      "\"scope\"",                                                            "\"pause\": true, \"scope\"",                   CHECK_WARNING, "pgbatonctl resume"                             },
+        {CLUSTER,      "\"leader\"",                                                           "\"replica\"",                                  CHECK_WRONG,   "no node is primary"                            },
+        {CLUSTER,      "\"streaming\"",                                                        "\"unknown\"",                                  CHECK_WRONG,   "pgbatonctl member remove n2"                   },
+        {CLUSTER,      "\"streaming\"",                                                        "\"starting\"",                                 CHECK_WARNING, "n2  replica, starting"                         },
+        {CLUSTER,      "\"streaming\"",                                                        "\"streaming\", \"pending_restart\": true",     CHECK_WARNING,
+         "pgbatonctl restart demo n2"                                                                                                                                                                         },
         {CLUSTER,      ",{\"name\": \"n3\", \"role\": \"replica\", \"state\": \"streaming\"}", "",
-         CHECK_WRONG,                                                                                                                                                      "name 3 nodes, and the cluster has 2 members"   },
-        {CLUSTER,      "\"leader\"",                                                           "\"leader\", \"no_synchronous_replica\": true",              CHECK_WARNING,
-         "can take over only on request"                                                                                                                                                                                   },
-        {CLUSTER,      "\"running\"",                                                          "\"running\", \"problem\": \"every commit waits, because\"",
-         CHECK_WRONG,                                                                                                                                                      "every commit waits"                            },
-        {STATE_OF_N2,  "0.1.0",                                                                "0.0.9",                                                     CHECK_WARNING, "n1 has 0.1.0, n2 has 0.0.9"                    },
-        {N2_IS_SILENT, NULL,                                                                   NULL,                                                        CHECK_WRONG,   "only 2 of them answer, and the cluster needs 2"},
-        {STATE_OF_N2,  "150018",                                                               "150003",                                                    CHECK_WARNING, "n2 has 15.3"                                   },
-        {STATE_OF_N2,  "2.36",                                                                 "2.41",                                                      CHECK_WARNING, "REINDEX"                                       },
-        {STATE_OF_N2,  "1728000000000",                                                        "1728000090000",                                             CHECK_WARNING,
-         "that of n2 is 90.0 s ahead of that of n1"                                                                                                                                                                        },
+         CHECK_WRONG,                                                                                                                                         "name 3 nodes, and the cluster has 2 members"   },
+        {CLUSTER,      "\"leader\"",                                                           "\"leader\", \"no_synchronous_replica\": true", CHECK_WARNING,
+         "can take over only on request"                                                                                                                                                                      },
+        {STATE_OF_N2,  "0.1.0",                                                                "0.0.9",                                        CHECK_WARNING, "n1 has 0.1.0, n2 has 0.0.9"                    },
+        {N2_IS_SILENT, NULL,                                                                   NULL,                                           CHECK_WRONG,   "only 2 of them answer, and the cluster needs 2"},
+        {STATE_OF_N2,  "150018",                                                               "150003",                                       CHECK_WARNING, "n2 has 15.3"                                   },
+        {STATE_OF_N2,  "2.36",                                                                 "2.41",                                         CHECK_WARNING, "REINDEX"                                       },
+        {STATE_OF_N2,  "1728000000000",                                                        "1728000090000",                                CHECK_WARNING,
+         "that of n2 is 90.0 s ahead of that of n1"                                                                                                                                                           },
         {STATE_OF_N2,  "\"connected\": true, \"why\": \"\"",
-         "\"connected\": false, \"why\": \"wrong password\"",                                                                                               CHECK_WRONG,
-         "n2  has no connection to 10.0.0.1:2222: wrong password"                                                                                                                                                          },
+         "\"connected\": false, \"why\": \"wrong password\"",                                                                                  CHECK_WRONG,
+         "n2  has no connection to 10.0.0.1:2222: wrong password"                                                                                                                                             },
         {STATE_OF_N2,  "\"connected\": true, \"why\": \"\"",
-         "\"connected\": false, \"why\": \"could not connect: connection refused\"",                                                                        CHECK_WRONG,
-         "/etc/hosts"                                                                                                                                                                                                      },
-        {STATE_OF_N2,  "\"store_commit_last_ms\": 2",                                          "\"store_commit_last_ms\": 900",                             CHECK_WARNING,
-         "900 ms"                                                                                                                                                                                                          },
-        {STATE_OF_N2,  "\"ready\"",                                                            "\"missing\"",                                               CHECK_WARNING, "modprobe softdog"                              },
-        {STATE_OF_N2,  "\"clock_kept\": true",                                                 "\"clock_kept\": false",                                     CHECK_WARNING, "chrony"                                        },
-        {STATE_OF_N2,  "\"free_bytes\": 50",                                                   "\"free_bytes\": 1",                                         CHECK_WRONG,   "[disk_nearly_full]"                            },
+         "\"connected\": false, \"why\": \"could not connect: connection refused\"",                                                           CHECK_WRONG,
+         "/etc/hosts"                                                                                                                                                                                         },
+        {STATE_OF_N2,  "\"store_commit_last_ms\": 2",                                          "\"store_commit_last_ms\": 900",                CHECK_WARNING,
+         "900 ms"                                                                                                                                                                                             },
+        {STATE_OF_N2,  "\"ready\"",                                                            "\"missing\"",                                  CHECK_WARNING, "modprobe softdog"                              },
+        {STATE_OF_N2,  "\"clock_kept\": true",                                                 "\"clock_kept\": false",                        CHECK_WARNING, "chrony"                                        },
+        {STATE_OF_N2,  "\"free_bytes\": 50",                                                   "\"free_bytes\": 1",                            CHECK_WRONG,   "[disk_nearly_full]"                            },
         {STATE_OF_N2,  "\"free_bytes\": 50",
-         "\"error\": \"Read-only file system\", \"free_bytes\": 50",                                                                                        CHECK_WRONG,
-         "nothing can be written to pg_wal: Read-only"                                                                                                                                                                     },
+         "\"error\": \"Read-only file system\", \"free_bytes\": 50",                                                                           CHECK_WRONG,
+         "nothing can be written to pg_wal: Read-only"                                                                                                                                                        },
     };
     struct fixture *fixture = *state;
 
@@ -302,6 +296,13 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
         check_changed(fixture, cases[i].where, cases[i].from, cases[i].to);
         expect(fixture, cases[i].want, cases[i].part);
     }
+    check_changed(
+        fixture, CLUSTER, "\"streaming\"}]",
+        "\"streaming\", \"problem\": \"its replay is paused\"}], \"findings\": [{\"member\": "
+        "\"n3\", "
+        "\"code\": \"replay_paused\", \"level\": \"warning\", \"text\": \"its replay is "
+        "paused\"}]");
+    expect(fixture, CHECK_WARNING, "its replay is paused");
     check_changed(fixture, CLUSTER, without_n3, "");
     expect(fixture, CHECK_WRONG, "settings set raft.partner_addrs='10.0.0.2:2222'` here");
     check_changed(fixture, CLUSTER, without_n1, "");
@@ -374,11 +375,15 @@ static void test_nodes_that_still_look_for_each_other_are_not_blamed(void **stat
     const struct node *cluster;
 
     begin(fixture);
-    cluster = parse_changed(fixture, "{\"members\": [], \"problem\": \"no majority\"}", NULL, NULL);
+    cluster = parse_changed(
+        fixture,
+        "{\"members\": [], \"problem\": \"no majority\", \"findings\": [{\"code\": \"no_quorum\", "
+        "\"level\": \"wrong\", \"text\": \"no majority\"}]}",
+        NULL, NULL);
     member.state = parse_changed(fixture, "{\"name\": \"n1\"}", NULL, NULL);
     check_cluster(&fixture->check, cluster, &member, 1, 3, "n1");
     assert_string_equal(
-        print(fixture), "1 wrong, 2 ok\nwrong    primary      no majority [older_trouble]\n");
+        print(fixture), "1 wrong, 2 ok\nwrong    primary      no majority [no_quorum]\n");
 }
 
 static void test_a_member_that_haproxy_does_not_know_is_named(void **state)

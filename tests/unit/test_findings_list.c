@@ -149,7 +149,7 @@ static void test_the_private_part_of_a_row_is_only_in_the_detail(void **state)
     assert_null(strstr(finding_sentence(&one, sentence, sizeof sentence), "secret"));
 }
 
-static void test_older_nodes_get_texts_without_notes_and_details(void **state)
+static void test_the_summaries_come_without_notes_and_details(void **state)
 {
     struct findings list = {0};
     struct finding_texts texts;
@@ -168,9 +168,6 @@ static void test_older_nodes_get_texts_without_notes_and_details(void **state)
     assert_string_equal(texts.trouble, "no logical slot \"a\": b; and no logical slot \"c\": d");
     assert_string_equal(
         texts.settings, "name has changed in its settings file: restart its daemon");
-    assert_string_equal(texts.obstacle, "no");
-    assert_true(text_starts_with(texts.risk, "its PgBouncer does not listen at /run"));
-    assert_string_equal(texts.cause, "");
 }
 
 /* Each of these acts does harm if the same effect has another cause. */
@@ -216,7 +213,7 @@ int main(void)
         cmocka_unit_test(test_many_findings_of_one_code_leave_room_for_others),
         cmocka_unit_test(test_a_newer_code_is_shown_and_a_damaged_record_is_not),
         cmocka_unit_test(test_the_private_part_of_a_row_is_only_in_the_detail),
-        cmocka_unit_test(test_older_nodes_get_texts_without_notes_and_details),
+        cmocka_unit_test(test_the_summaries_come_without_notes_and_details),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

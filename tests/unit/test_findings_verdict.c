@@ -7,8 +7,6 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "ha/ha_impl.h"
-#include "ha/state/fields_msgpack.h"
-#include "ha/state/message_msgpack.h"
 #include "tests/lib/found.h"
 
 #define MB (UINT64_C(1) << 20)
@@ -358,60 +356,6 @@ static void test_a_detail_stays_on_its_node(void **state)
     assert_false(says(3, "secret"));
 }
 
-/* The status of `id` goes over the wire to n3, and this is what n3 sees. It has no findings but
- * the text under `key`, as from 0.3.0. */
-static void hear_older(uint64_t id, const char *key, const char *text)
-{
-    static struct ha_message message;
-    struct ha *ha = lab_node(lab, 3)->ha;
-    uint8_t bytes[512];
-    struct fields_sink sink;
-    msgpack_packer packer;
-    struct err err;
-
-    fields_begin(&sink, &packer, bytes, sizeof bytes);
-    (void)msgpack_pack_map(&packer, 2);
-    fields_pack_key(&packer, "kind");
-    (void)msgpack_pack_uint8(&packer, HA_MESSAGE_STATUS);
-    fields_pack_key(&packer, "status");
-    (void)msgpack_pack_map(&packer, 1);
-    fields_pack_key(&packer, key);
-    fields_pack_key(&packer, text);
-    assert_int_equal(ha_message_decode(bytes, fields_end(&sink), &message, NULL, &err), STATUS_OK);
-    assert_int_equal(message.status.clients.are_shut_out, text_equal(key, "obstacle"));
-    for (uint32_t i = 0; i < ha->peer_count; i++) {
-        if (ha->peers[i].id == id) {
-            ha->peers[i].status.findings = message.status.findings;
-        }
-    }
-    ha_view(ha, lab->now_ms, &view);
-    assert_true(text_ends_with(view.members[id - 1].problem, text));
-}
-
-static void test_the_texts_of_an_older_node_pass_on_with_their_levels(void **state)
-{
-    static const struct {
-        const char *key;
-        const char *text;
-        const char *code;
-        enum verdict_level level;
-    } cases[] = {
-        {"trouble",          "fsync is off",               "older_trouble",      VERDICT_WARNING},
-        {"settings.refused", "ssl",                        "older_setting",      VERDICT_WARNING},
-        {"risk",             "locks",                      "older_risk",         VERDICT_WARNING},
-        {"cause",            "disk",                       "older_cause",        VERDICT_WARNING},
-        {"obstacle",         "no logins",                  "older_obstacle",     VERDICT_WRONG  },
-        {"progress",         "every commit waits: repair", "older_commits_wait", VERDICT_WRONG  },
-    };
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        hear_older(1, cases[i].key, cases[i].text);
-        assert_string_equal(found_codes(&view.members[0].findings), cases[i].code);
-        assert_int_equal(view.verdict.level, cases[i].level);
-    }
-}
-
 static void test_a_replica_that_is_down_is_wrong_but_not_urgent(void **state)
 {
     (void)state;
@@ -565,7 +509,6 @@ int main(void)
         TEST(test_nobody_can_accept_that_nodes_are_down),
         TEST(test_a_full_list_does_not_change_the_rank),
         TEST(test_a_detail_stays_on_its_node),
-        TEST(test_the_texts_of_an_older_node_pass_on_with_their_levels),
         TEST(test_a_replica_that_is_down_is_wrong_but_not_urgent),
         TEST(test_crashes_on_several_nodes_are_one_loop),
         TEST(test_another_c_library_and_a_missing_name_are_notes),

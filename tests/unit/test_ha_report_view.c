@@ -475,9 +475,10 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
     cases[17].status.restores_wal = true;
     cases[4].status.replay_paused = true;
     cases[5].status.watchdog_failed = true;
-    findings_add(&cases[15].status.findings, FINDING_OLDER_TROUBLE, "its replay stands still");
-    findings_add(&cases[15].status.findings, FINDING_OLDER_SETTING, "ssl");
-    findings_add(&cases[16].status.findings, FINDING_OLDER_SETTING, "ssl");
+    findings_add(
+        &cases[15].status.findings, FINDING_SYNC_NAMES_UNWRITTEN, "its replay stands still");
+    findings_add(&cases[15].status.findings, FINDING_INCLUDE_MISSING, "ssl");
+    findings_add(&cases[16].status.findings, FINDING_INCLUDE_MISSING, "ssl");
     for (size_t i = 6; i < 15; i++) {
         cases[i].status.run = PG_RUN_STOPPED;
         cases[i].status.in_recovery = cases[i].status.streaming = false;
@@ -582,7 +583,8 @@ static void test_a_line_break_in_a_name_adds_no_line(void **state)
 
     (void)state;
     findings_add(
-        &member.status.findings, FINDING_OLDER_TROUBLE, "a long query of a\nn3: b holds it up");
+        &member.status.findings, FINDING_SYNC_NAMES_UNWRITTEN,
+        "a long query of a\nn3: b holds it up");
     assert_string_equal(
         problem_of(lab_node(lab, 1)->ha, &member), "a long query of a n3: b holds it up");
 }

@@ -895,14 +895,11 @@ static void test_a_long_sentence_arrives_whole_and_still_fits_the_releases(void 
         const char *key;
         size_t size;
     } old[] = {
-        {"progress",         160},
-        {"unfit.why",        160},
-        {"preparing",        160},
-        {"failed.why",       160},
-        {"nobody.why",       400},
-        {"settings.refused", 160},
-        {"trouble",          160},
-        {"cause",            400},
+        {"progress",   160},
+        {"unfit.why",  160},
+        {"preparing",  160},
+        {"failed.why", 160},
+        {"nobody.why", 400},
     };
     static struct ha_message in = {.kind = HA_MESSAGE_STATUS};
     static struct ha_message out;

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "base/revision.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 

@@ -171,8 +171,6 @@ STATES = {
     "operation": ({"members": [LEADER, member("n2")], "pause": True, "outlook": [
         finding("operation_unfinished", "warning", "on n1", subject="upgrade", remedy="go back")]},
         "The cluster is paused for its upgrade", ["on n1; go back"]),
-    "older": ({"members": [LEADER, member("n2")], "pause": True},
-              "n1 is the primary, and 1 thing needs attention", ["tells of a pause"]),
     "paused": ({"members": [LEADER, member("n2")], "pause": True, "scope": "it's; mine",
                 "outlook": [finding("cluster_paused", "warning", "there is no failover")]},
                "The cluster is paused", ["pgbatonctl resume 'it'\\''s; mine'"]),
