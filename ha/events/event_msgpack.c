@@ -46,7 +46,7 @@ static const struct field change_fields[] = {
     FIELD_BOOL("outage.shutdown", struct event_change, outage.was_shutdown),
     FIELD_CAUSE("outage.cause", outage.cause),
     FIELD_SENTENCE("outage.detail", struct event_change, outage.detail),
-    FIELD_WHY("outage.obstacle", struct event_change, outage.obstacle),
+    FIELD_SENTENCE("outage.obstacle", struct event_change, outage.obstacle),
     FIELD_UINT("old", struct event_change, testimony.rank),
     FIELD_CAUSE("old.cause", testimony.cause),
     FIELD_SENTENCE("old.detail", struct event_change, testimony.detail),
@@ -88,7 +88,7 @@ static const struct field note_fields[] = {
     FIELD_TEXT("kind", struct event_note, kind),
     FIELD_TEXT("name", struct event_note, name),
     FIELD_TEXT("caller", struct event_note, caller),
-    FIELD_WHY("text", struct event_note, text),
+    FIELD_SENTENCE("text", struct event_note, text),
 };
 static const struct field_table note_table = FIELD_TABLE("note", note_fields);
 

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/text.h"
 
 /* Encoding. */
 
@@ -116,17 +115,15 @@ static bool is_zero(const struct field *field, const void *object)
     case FIELD_BOOL:
         return !bool_of(field, object);
     case FIELD_TEXT:
-    case FIELD_SHORT:
         return *((const char *)object + field->offset) == '\0';
     case FIELD_WHOLE:
-        return strlen(text_of(field, object)) < field->valid;
+        return true;
     }
     UNREACHABLE();
 }
 
 static void pack_value(msgpack_packer *packer, const struct field *field, const void *object)
 {
-    char shortened[FIELDS_OLD_SIZE_MAX];
     const char *text;
 
     switch (field->kind) {
@@ -141,14 +138,8 @@ static void pack_value(msgpack_packer *packer, const struct field *field, const 
         (void)msgpack_pack_true(packer);
         return;
     case FIELD_TEXT:
-    case FIELD_SHORT:
     case FIELD_WHOLE:
         text = text_of(field, object);
-        if (field->kind == FIELD_SHORT && strlen(text) >= field->valid) {
-            ASSERT(field->valid <= sizeof shortened);
-            text_copy_short(shortened, field->valid, text);
-            text = shortened;
-        }
         fields_pack_text(packer, text, strlen(text));
         return;
     }
@@ -328,7 +319,6 @@ static bool read_value(const msgpack_object *value, const struct field *field, v
     case FIELD_ENUM:
         return read_enum(value, field, at);
     case FIELD_TEXT:
-    case FIELD_SHORT:
     case FIELD_WHOLE:
         return read_text(value, field, at);
     }

@@ -36,18 +36,16 @@ enum field_kind {
     FIELD_UINT, /* Of 2, 4 or 8 bytes. */
     FIELD_INT,  /* Of 4 or 8 bytes. */
     FIELD_BOOL,
-    FIELD_ENUM, /* A value whose bit is not set in `valid` is read as `unknown`. */
-    FIELD_TEXT, /* A NUL-terminated array. */
-    /* The same, in two fields. See FIELDS_GROWN(). */
-    FIELD_SHORT,
-    FIELD_WHOLE,
+    FIELD_ENUM,  /* A value whose bit is not set in `valid` is read as `unknown`. */
+    FIELD_TEXT,  /* A NUL-terminated array. */
+    FIELD_WHOLE, /* The same, but only read. See FIELD_SENTENCE(). */
 };
 
 struct field {
     const char *key;
     size_t key_length;
     enum field_kind kind;
-    uint32_t valid; /* Of a text in two fields: the size that older versions have for it. */
+    uint32_t valid;
     uint32_t unknown;
     size_t offset;
     size_t size;
@@ -65,17 +63,10 @@ struct field {
 #define FIELD_TEXT(key, type, member)                 FIELD(TEXT, key, type, member, 0, 0)
 #define FIELD_ENUM(key, type, member, valid, unknown) FIELD(ENUM, key, type, member, valid, unknown)
 
-/* A text for which older versions have only `old_size` bytes. They get it shortened, and a text
- * that is longer comes again under a second key. Not for the Raft log, which all must read alike.
- */
-#define FIELDS_GROWN(key, type, member, old_size) \
-    FIELD(SHORT, key, type, member, old_size, 0), \
-        FIELD(WHOLE, key ".whole", type, member, old_size, 0)
-
-/* Texts of PG_TEXT_SIZE and of HA_WHY_SIZE, under keys that 8b6b8be8 knows. */
-#define FIELD_SENTENCE(key, type, member) FIELDS_GROWN(key, type, member, 160)
-#define FIELD_WHY(key, type, member)      FIELDS_GROWN(key, type, member, FIELDS_OLD_SIZE_MAX)
-#define FIELDS_OLD_SIZE_MAX               400
+/* Releases up to 0.7.0 shorten such a text, and repeat it in full under a second key. Their files
+ * `events` have that form. */
+#define FIELD_SENTENCE(key, type, member) \
+    FIELD_TEXT(key, type, member), FIELD(WHOLE, key ".whole", type, member, 0, 0)
 
 /* For `unknown`: no other value can replace an unknown one, so the whole map is refused. */
 #define FIELD_NEEDED UINT32_MAX

@@ -7,7 +7,6 @@
 #define DIFFERS_BOOL(a, b)     ((a) != (b))
 #define DIFFERS_TEXT(a, b)     (!text_equal(a, b))
 #define DIFFERS_SENTENCE(a, b) DIFFERS_TEXT(a, b)
-#define DIFFERS_WHY(a, b)      DIFFERS_TEXT(a, b)
 #define DIFFERS_POSITION(a, b) ((a).timeline != (b).timeline || (a).lsn != (b).lsn)
 #define DIFFERS_MEMBER(a, b)   (!cluster_same_member(&(a), &(b)))
 

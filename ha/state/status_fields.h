@@ -142,7 +142,7 @@
     X(AT_ONCE, UINT, "failed", failed_epoch)                                              \
     X(WHEN_OVER, UINT, "rest", rest_ms)                                                   \
     X(AT_ONCE, SENTENCE, "failed.why", why_failed)                                        \
-    X(AT_ONCE, WHY, "nobody.why", no_grant_reason)                                        \
+    X(AT_ONCE, SENTENCE, "nobody.why", no_grant_reason)                                   \
     X(AT_ONCE, TEXT, "pending.reason", pending_restart_reason)                            \
     X(LATER, TEXT, "slots", permanent_slots)                                              \
     X(LATER, UINT, "slots.count", permanent_slot_count)                                   \

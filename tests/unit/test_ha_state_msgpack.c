@@ -888,49 +888,24 @@ static void test_a_text_that_is_too_long_is_left_out(void **state)
     }
 }
 
-/* 8dcf003 drops a status whose text does not fit, and the later releases drop the text. */
-static void test_a_long_sentence_arrives_whole_and_still_fits_the_releases(void **state)
+static void test_a_long_sentence_is_sent_once_and_read_in_both_forms(void **state)
 {
-    static const struct {
-        const char *key;
-        size_t size;
-    } old[] = {
-        {"progress",   160},
-        {"unfit.why",  160},
-        {"preparing",  160},
-        {"failed.why", 160},
-        {"nobody.why", 400},
-    };
+    static const char twice[] = "\202\244kind\003\246status\202\250progress\241a"
+                                "\256progress.whole\243abc";
     static struct ha_message in = {.kind = HA_MESSAGE_STATUS};
     static struct ha_message out;
-    struct ha_status *status = &in.status;
-    char *const texts[] = {
-        status->progress, status->why_unfit, status->preparing, status->why_failed,
-        status->no_grant_reason};
-    msgpack_unpacked unpacked;
     struct err err;
     size_t size;
 
     (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-        memset(texts[i], 'x', old[i].size);
-    }
-    findings_add(&status->findings, FINDING_INCLUDE_MISSING, status->progress);
-    findings_add(&status->findings, FINDING_CLONE_FAILS, status->no_grant_reason);
+    memset(in.status.progress, 'x', sizeof in.status.progress - 1);
     size = ha_message_encode(&in, bytes, sizeof bytes);
+    assert_null(memmem(bytes, size, ".whole", strlen(".whole")));
     test_ok(ha_message_decode(bytes, size, &out, config_out, &err), &err);
-    assert_memory_equal(&out.status, status, sizeof *status);
+    assert_string_equal(out.status.progress, in.status.progress);
     test_ok(
-        fields_unpack(
-            bytes, size, (struct packed_limits){.depth = 4, .parts = 64}, "message", &unpacked,
-            &err),
-        &err);
-    for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
-        const msgpack_object *text = fields_find(fields_find(&unpacked.data, "status"), old[i].key);
-
-        assert_in_range(text->via.str.size, old[i].size / 2, old[i].size - 1);
-    }
-    msgpack_unpacked_destroy(&unpacked);
+        ha_message_decode((const uint8_t *)twice, sizeof twice - 1, &out, config_out, &err), &err);
+    assert_string_equal(out.status.progress, "abc");
 }
 
 static void test_lists_longer_than_ours_are_refused(void **state)
@@ -1264,7 +1239,7 @@ int main(void)
         TEST(test_garbage_is_refused),
         TEST(test_a_refusal_names_the_field),
         TEST(test_a_text_that_is_too_long_is_left_out),
-        TEST(test_a_long_sentence_arrives_whole_and_still_fits_the_releases),
+        TEST(test_a_long_sentence_is_sent_once_and_read_in_both_forms),
         TEST(test_lists_longer_than_ours_are_refused),
         TEST(test_a_count_that_promises_too_much_is_refused_at_once),
         TEST(test_keys_of_a_newer_version_are_skipped),
