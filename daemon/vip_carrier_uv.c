@@ -33,9 +33,7 @@ static bool find_request(
     for (uint32_t i = 0; i < view->member_count && !found; i++) {
         const struct ha_member_view *one = &view->members[i];
 
-        /* An older version does not watch its link. */
-        found = one->candidate && text_starts_with(one->status.version, PRODUCT_VERSION) &&
-                !one->status.nofailover && !one->status.clients.are_shut_out &&
+        found = one->candidate && !one->status.nofailover && !one->status.clients.are_shut_out &&
                 (may_sort_differently || !one->status.clients.sorts_differently) &&
                 text_equal(one->status.clients.vip, view->facts->clients.vip) &&
                 ha_check_request(

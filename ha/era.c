@@ -121,7 +121,6 @@ uint64_t era_find_own_awaited(const struct ha *ha)
     return 0;
 }
 
-/* An older version does not tell the length of its log. */
 static bool knows_better(const struct ha_status *a, const struct ha_status *b)
 {
     if (a->log_epoch != b->log_epoch) {

@@ -77,7 +77,7 @@ const char *ha_name(const struct ha *ha, uint64_t node)
     return node == ha->self ? ha->settings.member.name : "unknown";
 }
 
-/* Its own word goes first, because an older version leaves the site out of the member table. */
+/* Its own word goes first, because it is newer than the member table. */
 const char *ha_site(const struct ha *ha, uint64_t node)
 {
     const struct ha_status *status = node == 0 ? NULL : ha_known_status(ha, node);

@@ -49,16 +49,6 @@ static bool has_standby(const struct cluster_sync *rule, uint64_t node)
     return false;
 }
 
-/* A primary of version 0.1.0 would wait for a member under its own name, even if it streams under
- * another one, see standby_name.h. */
-static bool finds_name(const struct ha *ha, uint64_t primary, const char *member)
-{
-    const struct ha_status *status = ha_known_status(ha, primary);
-
-    return standby_name_is_of(member, member) ||
-           (status != NULL && !text_equal(status->version, "0.1.0"));
-}
-
 static bool streams(const struct ha *ha, const struct ha_status *status)
 {
     return status->run == PG_RUN_UP && status->in_recovery && status->streaming &&
@@ -106,8 +96,8 @@ static bool can_be_waited_for(
     const struct ha_status *status = ha_fresh_status(ha, node);
 
     if (node == primary || member == NULL || member->witness ||
-        !is_in_allowed_site(ha, node, primary) || !finds_name(ha, primary, member->name) ||
-        status == NULL || (status->nosync && !(any && status->upstream == ha->cluster.last.node)) ||
+        !is_in_allowed_site(ha, node, primary) || status == NULL ||
+        (status->nosync && !(any && status->upstream == ha->cluster.last.node)) ||
         status->leaving || status->data != PG_DATA_VALID || status->member.data_dir_id == 0 ||
         status->system_identifier != ha->cluster.system_identifier) {
         return false;

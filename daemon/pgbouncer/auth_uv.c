@@ -244,8 +244,8 @@ static void on_rules(void *owner, const struct sql_result *result)
     } else if (cell(result, POOLER_RULES_INTERFACES)[0] == '\0') {
         (void)ERR(
             &link->trouble, NOT_FOUND,
-            "the primary's daemon does not tell its networks; it needs release 0.6.0, and "
-            "pgbouncer_nodes in the configuration");
+            "the primary's daemon does not tell its networks; it needs pgbouncer_nodes in the "
+            "configuration");
     } else {
         files->hba = strdup(cell(result, POOLER_RULES_FILE));
         files->interfaces = strdup(cell(result, POOLER_RULES_INTERFACES));

@@ -1,6 +1,6 @@
 /*
  * Whether the next primary would serve like this one. The table at the end has a row for each
- * subject. What a member does not tell is taken as alike, because it may be of an older version.
+ * subject. What a member does not tell is taken as alike.
  */
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /*
  * What shows only when the members are compared: ports that the others find closed, and crashes
- * on several nodes. A member of an older version tells nothing, and is taken as sound.
+ * on several nodes. A member that tells nothing is taken as sound.
  */
 #include "findings/collect/collect.h"
 #include "ha/ha_impl.h"

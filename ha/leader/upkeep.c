@@ -16,7 +16,7 @@
 #define POSITION_EVERY_MS   2000
 #define FIRST_CONFIG_MS     10000 /* A silent member may bring the first one until then. */
 
-/* An older version does not say in its HELLO what it claims, so its name is looked at here. The
+/* A member may come back with another name, so that is looked at here too. The
  * addresses of a member may change: two members may trade them. */
 static bool name_is_taken(struct ha *ha, uint64_t node, const struct cluster_member *member)
 {

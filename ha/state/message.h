@@ -123,7 +123,7 @@ enum ha_wrong_rows {
     HA_ROWS_SUSPECT,
 };
 
-/* What clients meet at a node; see findings/collect/peers.c. Up to 0.2.0 all of it is zero. */
+/* What clients meet at a node; see findings/collect/peers.c. */
 struct ha_clients {
     /* Decisions read these three, and never the findings, which may be left out or unknown. */
     bool are_shut_out;   /* It has a finding with SHUTS_OUT. */
@@ -237,7 +237,7 @@ struct ha_status {
     bool guard_refuses_pause;
     uint64_t unfit_epoch; /* My PostgreSQL of this epoch could not serve: others go before me. */
     char why_unfit[PG_TEXT_SIZE]; /* What is or was wrong with it; "" if it is fit to serve. */
-    uint64_t lacked_tablespaces;  /* As in struct pg_facts. Nodes up to 0.4.0 do not tell it. */
+    uint64_t lacked_tablespaces;  /* As in struct pg_facts. */
 
     /* For the choice of a primary, and for people. */
     bool novote; /* I stay a learner. */
