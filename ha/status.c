@@ -402,7 +402,7 @@ void status_receive(struct ha *ha, const struct ha_message *message)
         ha_note(
             ha, HA_NOTE_TOO_OLD, 0, message->from,
             "\"%s\" runs " PRODUCT_NAME " %s, and this node needs " PRODUCT_PREVIOUS_VERSION
-            " or later on every member; install " PRODUCT_VERSION " there, and restart its service",
+            " or later on every member; stop its service, and start it with " PRODUCT_VERSION,
             status->member.name, status->version);
     }
     peer->heard_ms = ha->now_ms;

@@ -108,7 +108,8 @@ static int check_versions(struct ctl *ctl)
             return ctl_error(
                 "the old daemon keeps running, because member %s runs " PRODUCT_NAME " %s, and a "
                 "rolling upgrade to " PRODUCT_VERSION " needs " PRODUCT_PREVIOUS_VERSION
-                " or later; upgrade all nodes to " PRODUCT_PREVIOUS_VERSION " first, or stop the "
+                " or later; install " PRODUCT_PREVIOUS_VERSION
+                " on all nodes first, including this one, or stop the "
                 "service on all older nodes, and then start it there with " PRODUCT_VERSION,
                 member_field(at, "name"), member_field(at, "version"));
         }

@@ -114,8 +114,8 @@ bool admission_refuses(struct ha *ha, uint64_t node, const uint64_t claims[CLUST
 bool admission_is_too_old(struct ha *ha, uint64_t node)
 {
     const struct ha_status *status = ha_fresh_status(ha, node);
-    const bool is_too_old =
-        !ha_is_voter(ha, node) && status != NULL && product_is_too_old(status->version);
+    const bool is_new = !ha_is_voter(ha, node) && cluster_find(&ha->cluster, node) == NULL;
+    const bool is_too_old = is_new && status != NULL && product_is_too_old(status->version);
 
     if (is_too_old) {
         tell(ha, node, CODE_TOO_OLD, "it runs an older version than this cluster needs");

@@ -49,7 +49,7 @@ bool upkeep_serves(const struct ha *ha);
  * node. */
 MUST_CHECK bool admission_refuses(
     struct ha *ha, uint64_t node, const uint64_t claims[CLUSTER_CLAIMS]);
-/* The same if it has no vote, and is heard with a version older than the previous release. */
+/* The same if it is new, and is heard with a version older than the previous release. */
 MUST_CHECK bool admission_is_too_old(struct ha *ha, uint64_t node);
 void admission_refused(struct ha *ha, const struct ha_message *message);
 

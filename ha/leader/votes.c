@@ -106,12 +106,12 @@ struct roll {
 };
 
 /* One that the member table does not have would be a voter that nobody sees. */
-static bool wants_vote(struct ha *ha, uint64_t node)
+static bool wants_vote(const struct ha *ha, uint64_t node)
 {
     const struct ha_status *status = ha_fresh_status(ha, node);
 
     return status != NULL && !status->novote && ha_stays(ha, node) &&
-           cluster_find(&ha->cluster, node) != NULL && !admission_is_too_old(ha, node);
+           cluster_find(&ha->cluster, node) != NULL;
 }
 
 bool votes_keeps_mark(const struct ha *ha, const struct ha_raft_member *member)
@@ -145,7 +145,8 @@ static void count_voter(const struct ha *ha, uint64_t node, struct roll *roll)
     }
 }
 
-static void count_learner(struct ha *ha, const struct ha_raft_member *member, struct roll *roll)
+static void count_learner(
+    const struct ha *ha, const struct ha_raft_member *member, struct roll *roll)
 {
     if (member->caught_up && wants_vote(ha, member->id)) {
         roll->arrived = member->id;
@@ -157,7 +158,7 @@ static void count_learner(struct ha *ha, const struct ha_raft_member *member, st
 }
 
 /* A store of an older version has no marks. There a node is a member when it is heard. */
-static struct roll call_roll(struct ha *ha)
+static struct roll call_roll(const struct ha *ha)
 {
     struct roll roll = {.members = 0};
 

@@ -253,6 +253,22 @@ static void test_no_vote_is_taken_in_a_pause(void **state)
     assert_serves_on(PRIMARY);
 }
 
+static void test_a_member_that_is_too_old_gets_its_vote_back(void **state)
+{
+    (void)state;
+    start(3);
+    (void)stop("2");
+    (void)stop("3");
+    assert_voters("1");
+    for (uint64_t id = 2; id <= 3; id++) {
+        lab_node(lab, id)->old_version = "0.6.0";
+        lab_node(lab, id)->old_level = 7;
+        lab_daemon_starts(lab, id);
+    }
+    lab_run(lab, 20000);
+    assert_voters("123");
+}
+
 static void test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_taken(void **state)
 {
     (void)state;
@@ -260,7 +276,7 @@ static void test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_take
     lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2000);
     lab_power_off(lab, 3);
-    lab_run(lab, 2 * TTL_MS);
+    lab_run(lab, 10000);
     assert_int_equal(cluster_find(lab_cluster(lab), 3)->level, 0);
     (void)stop("2");
     assert_voters("1");
@@ -541,6 +557,7 @@ int main(void)
         cmocka_unit_test(test_a_node_that_is_not_released_ends_after_eight_seconds),
         cmocka_unit_test(test_a_node_without_a_majority_does_not_wait),
         cmocka_unit_test(test_no_vote_is_taken_in_a_pause),
+        cmocka_unit_test(test_a_member_that_is_too_old_gets_its_vote_back),
         cmocka_unit_test(test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_taken),
         cmocka_unit_test(test_a_slow_primary_keeps_its_lease_while_all_nodes_stop),
         cmocka_unit_test(test_the_replicas_wait_for_the_last_primary),
