@@ -103,14 +103,14 @@ struct fake_node {
     uint64_t start_id;
     struct pg_position at;
     uint32_t commit;
+    bool has_heard; /* It has had time to note what the archive lacks for this directory. */
+    bool was_short; /* Of room, since the archive last had all its WAL. */
     struct pg_wal wal;
     struct archiver archiver;
 
-    uint64_t cloned_lsn;   /* It has never had the WAL before this position. */
-    uint64_t raised_bytes; /* Its daemon has raised wal_keep_size to this. */
-    uint64_t daemon_ms;    /* That daemon has started then. */
-    bool has_heard;        /* It has had time to note what the archive lacks for this directory. */
-    bool was_short;        /* Of room, since the archive last had all its WAL. */
+    uint64_t cloned_lsn;          /* It has never had the WAL before this position. */
+    uint64_t raised_bytes;        /* Its daemon has raised wal_keep_size to this. */
+    uint64_t daemon_ms;           /* That daemon has started then. */
     struct pg_position heard_gap; /* The primary has last told it of this gap, ... */
     uint64_t heard_gap_ms;        /* ... for the first time then. */
 
