@@ -164,9 +164,8 @@ static void begin_asking(struct daemon *daemon, const struct raft_member *old, b
     log_warning(
         "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\"; it asks the others "
         "to remove the old member, and then joins again with its data. If most nodes have moved, "
-        "nobody can decide that: " KEEP_OLD_ADDRESS ". If the others run an older version, run "
-        "`" CTL_NAME " member remove %s` there, empty \"%s\" and start this daemon again",
-        daemon->self_address, old->address, daemon->conf.conf.name, daemon->data_dir);
+        "nobody can decide that: " KEEP_OLD_ADDRESS,
+        daemon->self_address, old->address);
 }
 
 enum status move_open(struct daemon *daemon, struct err *err)

@@ -78,9 +78,12 @@ ROW(POOLER_HELD, MEMBER, WARNING, STATE,
 ROW(NAME_TAKEN, MEMBER, WARNING, STATE,
     "its settings have the name of the member \"{name}\"",
     "give it its own, and restart its daemon")
-ROW(VERSION_TOO_OLD, MEMBER, WARNING, STATE,
-    "runs an older version than this cluster needs",
-    "install the version that the other nodes have")
+ROW(VERSION_TOO_OLD, MEMBER, WARNING, 0,
+    "runs pgbaton {version}, and the other nodes need {previous_release} or later",
+    "stop its service, install their version, and start it again")
+ROW(UPGRADE_AWAITS_MEMBER, MEMBER, NOTE, 0,
+    "it last ran an older version, so the features that need this version on all members are off",
+    "upgrade and start it, or if it is gone for good, run " CTL("member remove {name}"))
 
 TOPIC(DATA, "The data directory")
 ROW(PRIMARY_LOST_WAL, DATA, WRONG, 0,
@@ -237,9 +240,6 @@ ROW(PAUSE_NEEDS_NEW_GUARD, PAUSE, WARNING, STATE,
     "of an older version",
     "run " CTL("resume") ", then " CTL("restart --switchover") ", which moves the primary, and "
     "pause again")
-ROW(PAUSE_NEEDS_UPGRADE, PAUSE, WARNING, 0,
-    "the pause has not begun, and another node may take over",
-    "install the newest version on all nodes, and remove members that are gone for good")
 
 TOPIC(REPLICATION, "Replication")
 ROW(WAL_END_UNKNOWN, REPLICATION, WARNING, STATE, "cannot tell where its WAL ends: {why}", "")
@@ -657,9 +657,6 @@ ROW(STANDBY_NAME_TWICE, DURABILITY, WARNING, 0,
 ROW(SYNC_MODE_ONLY_IN_FILE, DURABILITY, WARNING, 0,
     "synchronous_mode in its file has no effect, because bootstrap.dcs is only for a new cluster",
     "set it with " CTL_NAME " edit-config")
-ROW(SYNC_NEEDS_UPGRADE, DURABILITY, WARNING, 0,
-    "synchronous_mode has no effect yet",
-    "install the newest version on all nodes, and remove members that are gone for good")
 ROW(SYNC_SITE_EMPTY, DURABILITY, WARNING, 0,
     "synchronous_cross_site allows no replica that is streaming, so {consequence}",
     "start a replica in {site}, or change that setting")
@@ -693,10 +690,6 @@ ROW(SLOT_NOT_COPIED, DURABILITY, WARNING, 0,
     "it if nobody reads it, because it keeps WAL, or add it to `slots` or to ignore_slots")
 ROW(SLOT_COPY_UNREADY, DURABILITY, WARNING, 0,
     "a failover to it would lose a logical slot, because its copy is not ready yet", "{advice}")
-ROW(SLOT_COPY_NEEDS_UPGRADE, DURABILITY, WARNING, 0,
-    "a failover to it may lose a logical slot, because its version of pgbaton does not copy slots "
-    "with `failover`",
-    "upgrade it")
 ROW(CANNOT_REWIND, DURABILITY, WARNING, 0,
     "after a failover it cannot be rewound",
     "turn on full_page_writes and wal_log_hints, or remove_data_directory_on_rewind_failure")
@@ -923,7 +916,7 @@ ROW(CERTIFICATE_NOT_RENEWED, TLS, WARNING, 0, "it cannot issue or renew its cert
     "repair that, and the daemon tries again within seconds")
 ROW(MEMBER_WITHOUT_TLS, TLS, WARNING, 0,
     "it requires TLS, and {*member} does not, so it may be unable to follow that node;",
-    "give all nodes the same section tls, and version 0.4.0 or later")
+    "give all nodes the same section tls")
 ROW(TLS_NOT_VERIFIED, TLS, NOTE, 0,
     "it does not verify the certificates of the other nodes;",
     "run " CTL("tls enable") " there; with your own certificates, set sslmode: verify-full for "
@@ -946,15 +939,6 @@ ROW(RESTORE_COMMAND_IN_VAIN, SETTINGS, WARNING, 0,
     "move it to postgresql.recovery_conf of the settings")
 
 #include "findings/table_check.h"
-
-TOPIC(OLDER, "What a node of version 0.3.0 or older says")
-ROW(OLDER_CAUSE, OLDER, WARNING, CAUSE, "{why_it_does_not_work}", "")
-ROW(OLDER_COMMITS_WAIT, OLDER, WARNING, OUTAGE, "{why_every_commit_waits}", "")
-ROW(OLDER_FLAW, OLDER, WARNING, SHUTS_OUT, "{what_keeps_clients_out_until_it_is_mended}", "")
-ROW(OLDER_OBSTACLE, OLDER, WARNING, SHUTS_OUT | RISK, "{what_keeps_clients_out}", "")
-ROW(OLDER_TROUBLE, OLDER, WARNING, 0, "{what_has_to_be_mended}", "")
-ROW(OLDER_SETTING, OLDER, WARNING, SETTING, NOT_IN_EFFECT "{why}", "")
-ROW(OLDER_RISK, OLDER, WARNING, RISK, "{what_holds_up_clients}", "")
 
 /* clang-format on */
 #undef ROW

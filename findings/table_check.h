@@ -177,8 +177,7 @@ ROW(RAFT_DISK_SLOW, CHECK_CLUSTER, WARNING, 0,
     "give raft.data_dir a quicker disk, or one with less load")
 ROW(ARCHIVE_CAN_STOP_DATABASE, CHECK_CLUSTER, NOTE, 0,
     "if the archive fails for long, WAL fills the disks and the database stops",
-    "to have a gap in the archive instead, run " CTL("edit-config -s auto_backup.allow_gap=true")
-    " once all nodes have 0.6.0 or later")
+    "to have a gap in the archive instead, run " CTL("edit-config -s auto_backup.allow_gap=true"))
 ROW(CLOCKS_DIFFER, CHECK_CLUSTER, WARNING, 0,
     "that of {node} is {seconds} s ahead of that of {other_node}",
     "let a time service keep them: install the package chrony")

@@ -62,6 +62,15 @@ rm %{buildroot}%{_docdir}/%{name}/html/.pgbaton-manual
 install -d -m 700 %{buildroot}%{_sysconfdir}/%{name}
 
 %pre
+# Once the files are unpacked, any restart of the service would start them beside the old members.
+if [ "$1" -gt 1 ] && systemctl --quiet is-active pgbaton.service 2>/dev/null; then
+    case $(pgbaton --version) in "pgbaton 0."[1-6].*)
+        echo "A rolling upgrade of pgbaton needs 0.7.0 or later, and an older version is running." >&2
+        echo "Upgrade all nodes to 0.7.0 first, or stop the service on all older nodes." >&2
+        exit 1
+        ;;
+    esac
+fi
 # As the packages of PostgreSQL do it. A witness has none of them.
 getent group postgres >/dev/null || groupadd -g 26 -o -r postgres
 getent passwd postgres >/dev/null ||

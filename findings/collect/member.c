@@ -297,7 +297,11 @@ static void collect_absent(
     const struct ha *ha, const struct ha_member_view *member, struct findings *found)
 {
     const struct ha_status *status = &member->status;
+    const struct cluster_member *stored = cluster_find(&ha->cluster, member->id);
 
+    if (stored != NULL && stored->level < CLUSTER_LEVEL) {
+        findings_add(found, FINDING_UPGRADE_AWAITS_MEMBER, stored->name);
+    }
     if (ha_find_stranger(ha, member->id) != NULL) {
         findings_add(found, FINDING_STORE_LOST);
     } else if (has_other_system(ha, status)) {
