@@ -26,7 +26,8 @@ e2e:
 e2e-releases: deps
 	@$(call install_packages,releases)
 	@$(MAKE) --no-print-directory all
-	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra tests/e2e/upgrades/releases.py
+	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra -n $(CORES) \
+		tests/e2e/upgrades/test_stopped_releases.py tests/e2e/upgrades/releases.py
 
 # A running cluster moves from Debian's Patroni and etcd to pgbaton.
 e2e-patroni: deps
