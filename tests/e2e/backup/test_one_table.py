@@ -127,10 +127,10 @@ def test_wrong_options_are_named(node):
         ((*into, "--database", ""), "1 to 63 bytes"),
         ((*into, "--database", "shop", "--database", "other"), "give one database"),
         ((*into, "--st", "a/b"), "--stanza:"),
-        (("--d",), "is ambiguous"),
         (("--do",), "no restore has kept data"),
     ]:
         assert error in restore(node, *words, status=1)
+    assert "is ambiguous" in restore(node, "--d", status=2)
 
 
 @pytest.mark.long
