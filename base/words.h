@@ -9,7 +9,7 @@
 
 #include "base/name.h"
 
-/* The problem of a member begins with these. They are for versions without codes of findings. */
+/* The problem of a member begins with these. */
 #define WORDS_COMMITS_WAIT     "every commit waits"
 #define WORDS_DAEMON_STOPPED   "its daemon was stopped"
 #define WORDS_NO_WAL_FROM_SITE "gets no WAL from the other site"
@@ -21,14 +21,14 @@
 #define WORDS_PROOF_NONE    "none, commits may be lost: "
 #define WORDS_PROOF_IN_PART "with a lower synchronous_commit, commits may be lost; other "
 
-/* Older versions look for this in why an action has failed. */
+/* The remedy for a node that needs a new clone. */
 #define WORDS_REINIT CTL_NAME " reinit"
 
 /* The reason why a peer is not connected begins with these. */
 #define WORDS_PEER_IS_WRONG    "wrong "
 #define WORDS_PEER_CERTIFICATE "its certificate"
 
-/* Versions before 0.5.0 lack base/answer.h, and tell the answers to actions apart by these. */
+/* An answer to an action that has no code of base/answer.h is recognised by these. */
 #define WORDS_TRY_AGAIN      "try this again"
 #define WORDS_BUSY           " already in progress"
 #define WORDS_UNKNOWN        "status unknown"
