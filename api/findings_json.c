@@ -2,7 +2,7 @@
 
 #include "api/values_json.h"
 #include "base/text.h"
-#include "findings/outlook.h"
+#include "ha/findings/outlook.h"
 
 static void put_unless_empty(json_t *item, const char *key, const char *text)
 {

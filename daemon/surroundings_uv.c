@@ -5,10 +5,10 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/open_ports_uv.h"
 #include "daemon/pgbouncer/auth_uv.h"
-#include "findings/collect/collect.h"
-#include "findings/collect/open_ports_uv.h"
 #include "findings/collect/passwords.h"
+#include "ha/findings/collect.h"
 #include "ha/report/view.h"
 
 struct surroundings {

@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "base/text.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/wal_loss.h"
 #include "pgctl/standby_name.h"

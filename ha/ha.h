@@ -22,7 +22,7 @@
 #include <stdint.h>
 
 #include "base/answer.h"
-#include "findings/operation.h"
+#include "ha/findings/operation.h"
 #include "ha/rules/sites.h"
 #include "ha/state/cluster.h"
 #include "ha/state/message.h"
@@ -128,7 +128,7 @@ struct ha_settings {
     const char *kept_config;
 };
 
-/* What the daemon sees around PostgreSQL, for findings/collect/. */
+/* What the daemon sees around PostgreSQL, for ha/findings/. */
 struct ha_surroundings {
     char libc[32]; /* These five are as in struct ha_clients. */
     char tls_names[256];

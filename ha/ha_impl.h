@@ -5,8 +5,8 @@
 #define PGBATON_HA_HA_IMPL_H
 
 #include "base/text.h"
-#include "findings/collect/cause.h"
 #include "ha/era.h"
+#include "ha/findings/cause.h"
 #include "ha/ha.h"
 #include "ha/leave.h"
 #include "ha/member/suspension.h"

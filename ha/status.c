@@ -8,7 +8,7 @@
 #include "base/revision.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 #include "ha/report/forecast.h"

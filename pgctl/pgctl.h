@@ -205,7 +205,7 @@ struct pg_long_work {
     char text[PG_TEXT_SIZE]; /* Their roles, databases and ages. It quotes no statement. */
 };
 
-/* What clients meet at this node. findings/collect/clients.c reads it. */
+/* What clients meet at this node. ha/findings/clients.c reads it. */
 struct pg_clients {
     struct pg_use uses[PG_USE_KINDS];
     bool knows_vip;

@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "base/number.h"
 #include "base/time.h"
-#include "findings/outlook.h"
+#include "ha/findings/outlook.h"
 #include "ha/ha_impl.h"
 #include "ha/report/view.h"
 

@@ -7,8 +7,8 @@
 #ifndef PGBATON_HA_VIEW_H
 #define PGBATON_HA_VIEW_H
 
-#include "findings/operation.h"
-#include "findings/verdict.h"
+#include "ha/findings/operation.h"
+#include "ha/findings/verdict.h"
 #include "ha/ha.h"
 #include "ha/report/forecast.h"
 #include "ha/rules/replay.h"

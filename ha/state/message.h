@@ -123,7 +123,7 @@ enum ha_wrong_rows {
     HA_ROWS_SUSPECT,
 };
 
-/* What clients meet at a node; see findings/collect/peers.c. */
+/* What clients meet at a node; see ha/findings/peers.c. */
 struct ha_clients {
     /* Decisions read these three, and never the findings, which may be left out or unknown. */
     bool are_shut_out;   /* It has a finding with SHUTS_OUT. */

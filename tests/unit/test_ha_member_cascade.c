@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "tests/lib/found.h"
 #include "tests/lib/ha_lab.h"

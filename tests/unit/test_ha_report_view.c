@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "tests/lib/found.h"
 

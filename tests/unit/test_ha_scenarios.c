@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 #include "tests/lib/found.h"

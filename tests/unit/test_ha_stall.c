@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "tests/lib/found.h"
 #include "tests/lib/test.h"

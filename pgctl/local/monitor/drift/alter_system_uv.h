@@ -1,6 +1,6 @@
 /*
  * pgctl/local/monitor/drift/alter_system_uv.h - what people have set on this node alone: with ALTER
- * SYSTEM, or in a generated pg_hba.conf. findings/collect/config_drift.c compares the nodes.
+ * SYSTEM, or in a generated pg_hba.conf. ha/findings/config_drift.c compares the nodes.
  */
 #ifndef PGBATON_PGCTL_LOCAL_MONITOR_DRIFT_ALTER_SYSTEM_UV_H
 #define PGBATON_PGCTL_LOCAL_MONITOR_DRIFT_ALTER_SYSTEM_UV_H

@@ -1,6 +1,6 @@
 /*
  * What clients meet inside a server that runs: limits on connections, a slot that fills the
- * disk, and the lines of pg_hba.conf. findings/collect/clients.c makes findings of it.
+ * disk, and the lines of pg_hba.conf. ha/findings/clients.c makes findings of it.
  *
  * An idle server is not asked. The status query tells for free when an answer may have changed.
  */

@@ -2,8 +2,8 @@
  * How the cluster is set up, as the statuses tell it.
  */
 #include "base/text.h"
-#include "findings/collect/collect.h"
 #include "findings/collect/layout.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/report/view.h"
 

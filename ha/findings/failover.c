@@ -1,7 +1,7 @@
 /*
  * What a failover would lose, or why there would be none.
  */
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/leader/leader.h"
 

@@ -1,11 +1,11 @@
 /*
- * findings/collect/cause.h - the one thing from which the other problems of this node follow.
+ * ha/findings/cause.h - the one thing from which the other problems of this node follow.
  *
  * A server that ends, starts and loses its stream shows another symptom each second. Their cause
  * stays the same, so people read it in their place.
  */
-#ifndef PGBATON_FINDINGS_COLLECT_CAUSE_H
-#define PGBATON_FINDINGS_COLLECT_CAUSE_H
+#ifndef PGBATON_HA_FINDINGS_CAUSE_H
+#define PGBATON_HA_FINDINGS_CAUSE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -4,7 +4,7 @@
  * and that node goes on warning if its lost WAL reached further than the skip.
  */
 #include "base/time.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 
 #define TOLD_MS (UINT64_C(24) * 3600 * 1000)

@@ -1,8 +1,8 @@
 /*
- * findings/operation.h - the long command that holds the pause, such as a restore. Pure.
+ * ha/findings/operation.h - the long command that holds the pause, such as a restore. Pure.
  */
-#ifndef PGBATON_FINDINGS_OPERATION_H
-#define PGBATON_FINDINGS_OPERATION_H
+#ifndef PGBATON_HA_FINDINGS_OPERATION_H
+#define PGBATON_HA_FINDINGS_OPERATION_H
 
 #define HA_OPERATION_RESTORE "restore"
 

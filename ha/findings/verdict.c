@@ -1,11 +1,11 @@
-#include "findings/verdict.h"
+#include "ha/findings/verdict.h"
 
 #include <string.h>
 
 #include "base/text.h"
 #include "findings/accept.h"
-#include "findings/collect/collect.h"
 #include "findings/judge.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/report/view.h"
 

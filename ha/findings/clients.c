@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "findings/accept.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 

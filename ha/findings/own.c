@@ -3,7 +3,7 @@
  */
 #include "base/time.h"
 #include "base/when.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
 

@@ -1,11 +1,11 @@
 /*
- * findings/outlook.h - what needs a person although it leaves the verdict alone, such as a pause.
- * Pure.
+ * ha/findings/outlook.h - what needs a person although it leaves the verdict alone, such as a
+ * pause. Pure.
  *
  * `check` collects the same codes itself, because the daemons may be older.
  */
-#ifndef PGBATON_FINDINGS_OUTLOOK_H
-#define PGBATON_FINDINGS_OUTLOOK_H
+#ifndef PGBATON_HA_FINDINGS_OUTLOOK_H
+#define PGBATON_HA_FINDINGS_OUTLOOK_H
 
 #include "findings/finding.h"
 

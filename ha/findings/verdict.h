@@ -1,10 +1,10 @@
 /*
- * findings/verdict.h - whether clients are served now, and would be after a failover. Pure.
+ * ha/findings/verdict.h - whether clients are served now, and would be after a failover. Pure.
  *
  * It sums up what judge.c says of the findings of all members. No decision depends on it.
  */
-#ifndef PGBATON_FINDINGS_VERDICT_H
-#define PGBATON_FINDINGS_VERDICT_H
+#ifndef PGBATON_HA_FINDINGS_VERDICT_H
+#define PGBATON_HA_FINDINGS_VERDICT_H
 
 #include <stdbool.h>
 

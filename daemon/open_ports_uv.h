@@ -1,9 +1,9 @@
 /*
- * findings/collect/open_ports_uv.h - whether new connections get in: at the ports of the other
+ * daemon/open_ports_uv.h - whether new connections get in: at the ports of the other
  * members, and at the PgBouncer of this machine.
  */
-#ifndef PGBATON_FINDINGS_COLLECT_OPEN_PORTS_UV_H
-#define PGBATON_FINDINGS_COLLECT_OPEN_PORTS_UV_H
+#ifndef PGBATON_DAEMON_OPEN_PORTS_UV_H
+#define PGBATON_DAEMON_OPEN_PORTS_UV_H
 
 #include <uv.h>
 

@@ -2,7 +2,7 @@
  * What shows only when the members are compared: ports that the others find closed, and crashes
  * on several nodes. A member that tells nothing is taken as sound.
  */
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 
 /* --- Ports. --- */

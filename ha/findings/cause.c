@@ -1,7 +1,7 @@
-#include "findings/collect/cause.h"
+#include "ha/findings/cause.h"
 
 #include "base/time.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 
 #define DEATH_MS 30000 /* A server that is up for this long has other reasons not to stream. */

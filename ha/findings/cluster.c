@@ -2,7 +2,7 @@
  * Why no node is primary.
  */
 #include "base/text.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 
 #define HELLO_MS 2000 /* The first status of a daemon that has just started. */

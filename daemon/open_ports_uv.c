@@ -9,7 +9,7 @@
  * seconds, to all limited ports together, and for as long as that address keeps trying. So the
  * ports of a member take turns, and not even a failure brings the next knock forward.
  */
-#include "findings/collect/open_ports_uv.h"
+#include "daemon/open_ports_uv.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "base/when.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/wal_loss.h"
 

@@ -1,4 +1,4 @@
-#include "findings/outlook.h"
+#include "ha/findings/outlook.h"
 
 #include <string.h>
 

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "findings/alter_system.h"
-#include "findings/collect/collect.h"
+#include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 
 struct pair {

@@ -1,10 +1,10 @@
 /*
- * findings/collect/collect.h - the collectors that read the state of ha/. Pure.
+ * ha/findings/collect.h - the collectors that read the state of ha/. Pure.
  *
  * Each adds codes and arguments to `found`, and none makes a sentence or judges.
  */
-#ifndef PGBATON_FINDINGS_COLLECT_COLLECT_H
-#define PGBATON_FINDINGS_COLLECT_COLLECT_H
+#ifndef PGBATON_HA_FINDINGS_COLLECT_H
+#define PGBATON_HA_FINDINGS_COLLECT_H
 
 #include "findings/finding.h"
 

@@ -1,4 +1,4 @@
-#include "findings/operation.h"
+#include "ha/findings/operation.h"
 
 #include "base/text.h"
 #include "ha/ha_impl.h"
