@@ -99,8 +99,6 @@ ctl:
   #auth: admin:secret
   # The command line does not check the certificates of the API. (default false; reload)
   #insecure: false
-  # `failover --force` also goes on without a quorum, as in 0.3.0. If the last primary is only cut off, there are two primaries then. (default false; reload)
-  #force_without_quorum: false
   # These authorities sign the certificates of the API. The default is restapi.cafile. (reload)
   #cacert: /etc/pgbaton/ca.crt
   # The command line shows this certificate to the API. (reload)
