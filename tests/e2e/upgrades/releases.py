@@ -225,6 +225,12 @@ def replay(user, step):
     return [f"{name}: {'; '.join(found)}; the answer is {user.text[:300]!r}"] if found else []
 
 
+def with_masks(step):
+    """The pgbatonctl of 0.7.0 reads without a login, so on another machine it gets the masks."""
+    facts = [re.sub(r'^\.owner = .*', '.owner = "*****"', one) for one in step["answer"]["facts"]]
+    return step | {"answer": step["answer"] | {"facts": facts}}
+
+
 @last_release
 @each_ctl
 def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ctl):
@@ -232,6 +238,8 @@ def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ct
         lab.start()
         user = User(lab, BUILD if ctl == "today's pgbatonctl" else release.programs())
         steps = release.recorded("usage")["steps"]
+        if ctl != "today's pgbatonctl":
+            steps = [with_masks(step) if "command" in step else step for step in steps]
         broken = [line for step in steps for line in replay(user, step)]
     assert not broken, "\n".join(broken)
 
