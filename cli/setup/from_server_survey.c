@@ -91,6 +91,8 @@ static const char basics_sql[] =
     "  json_build_object('type', slot_type, 'database', database, 'plugin', plugin)))"
     "  FROM pg_replication_slots WHERE NOT temporary))";
 
+/* Keep each key, even 'slots', which nothing reads: server_move() compares the result with the one
+ * that an earlier release may have stored. */
 static const char former_sql[] =
     "SELECT json_build_object("
     " 'programs', (SELECT setting FROM pg_config WHERE name = 'BINDIR'),"
@@ -98,7 +100,9 @@ static const char former_sql[] =
     "  coalesce(substring(current_setting('config_file'), '^" SERVER_DEBIAN "(.*/.*)/'), ''),"
     " 'wal_level', current_setting('wal_level'),"
     " 'max_slots', current_setting('max_replication_slots'),"
-    " 'max_prepared', current_setting('max_prepared_transactions'))";
+    " 'max_prepared', current_setting('max_prepared_transactions'),"
+    " 'slots', (SELECT coalesce(string_agg(slot_name, ' ' ORDER BY slot_name), '')"
+    "  FROM pg_replication_slots WHERE NOT temporary))";
 
 /* pg_settings lacks an application's own parameters, and shows what a role or a session has set. */
 static const char parameters_of_files[] =
