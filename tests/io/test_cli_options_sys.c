@@ -106,7 +106,7 @@ static void test_help_and_mistakes_are_told_apart(void **state)
     }
 }
 
-/* What `typed` sets in `setup`, which has had --postgresql, then --port, and never --poll. */
+/* Which of these options `typed` sets. */
 static const char *meaning(const char *typed)
 {
     static const char *const names[] = {"poll", "port", "postgresql", "pollen"};
@@ -136,11 +136,11 @@ static const char *meaning(const char *typed)
     return "nothing";
 }
 
-static void test_a_prefix_means_the_option_that_was_released_first(void **state)
+static void test_a_prefix_must_be_unique(void **state)
 {
     (void)state;
-    assert_string_equal(meaning("--po"), "postgresql");
-    assert_string_equal(meaning("--po=15"), "postgresql");
+    assert_string_equal(meaning("--po"), "a mistake");
+    assert_string_equal(meaning("--pos=15"), "postgresql");
     assert_string_equal(meaning("--por"), "port");
     assert_string_equal(meaning("--poll"), "poll");
     assert_string_equal(meaning("--polle"), "pollen");
@@ -172,7 +172,7 @@ int main(void)
         cmocka_unit_test(test_values_go_where_the_table_says),
         cmocka_unit_test(test_options_of_a_command_are_left_for_the_command),
         cmocka_unit_test(test_help_and_mistakes_are_told_apart),
-        cmocka_unit_test(test_a_prefix_means_the_option_that_was_released_first),
+        cmocka_unit_test(test_a_prefix_must_be_unique),
         cmocka_unit_test(test_a_list_that_is_too_long_is_refused),
     };
 
