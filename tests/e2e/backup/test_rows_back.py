@@ -265,7 +265,7 @@ def test_a_wrong_table_is_named_before_any_wal_is_read(node):
                          (("--database", "shop", "--since", "6", "hours", "ago"), "in quotes")]:
         said = restore(node, "--list-changes", "orders", *words, status=1)
         assert error in said and "pg_hba" not in said, said
-    assert "--list-drops and --since together" in restore(node, "--list", status=1)
+    assert "--list-drops and --since together" in restore(node, "--list-drops", status=1)
 
 
 @pytest.mark.long
