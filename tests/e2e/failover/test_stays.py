@@ -66,9 +66,19 @@ def test_without_such_a_loss_only_the_setting_keeps_it(lab):
     assert next_primary(lab, Lab.kill_postmaster) != primary
 
 
+def keeps_only_its_own_wal(lab, name):
+    """While WAL of an earlier primary waits for the archive, the daemon raises wal_keep_size."""
+    note = lab.nodes[name].raft / "unarchived"
+    timeline = int(lab.sql(name, "SELECT pg_walfile_name(pg_current_wal_lsn())")[0][0][:8], 16)
+    return (note.exists() and int(note.read_text().split()[1], 16) == timeline
+            and lab.sql(name, "SHOW wal_keep_size") == [("48MB",)])
+
+
 def test_a_switchover_waits_for_the_archiver_and_makes_no_gap(lab):
     lab.wait_until_healthy()
     old = lab.primary()
+    wait_until_archived(lab, switch_wal(lab))
+    lab.wait_for(lambda: keeps_only_its_own_wal(lab, old), "the configured wal_keep_size")
     (lab.dir / "down").touch()
     segments = [switch_wal(lab) for _ in range(6)]
     lab.wait_until_replicated()
