@@ -88,8 +88,9 @@ def plan(files: list[pathlib.Path], clang_tidy: str, cflags: list[str]) -> list[
     # Nine tenths of the time would go into the analyzer's longest paths. `make tidy` follows them.
     tidy += [f"--extra-arg={word}"
              for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000")]
+    # clang-tidy 14 crashes on the headers of C++23, so it reads the model as C++20.
     runs = [Run("clang-tidy", [*tidy, file, "--", "-x", name, standard, "-I.", *cflags])
-            for name, standard in (("c", "-std=c2x"), ("c++", "-std=c++2b"))
+            for name, standard in (("c", "-std=c2x"), ("c++", "-std=c++20"))
             for file in written_in(name)]
     if python := written_in("python"):
         runs.append(Run("flake8", [sys.executable, "-m", "flake8", "--jobs=1",
