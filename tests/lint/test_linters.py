@@ -149,7 +149,7 @@ def test_what_changed_is_all_own_work_and_then_the_newest_commits(clone):
 
 
 @pytest.mark.parametrize("programs", [(), ("npm", "node")], ids=["none", "old"])
-def test_only_the_short_run_may_do_without_node_26(clone, monkeypatch, programs):
+def test_only_the_short_run_may_do_without_node_26(clone, monkeypatch, capfd, programs):
     clone.write({"page.js": "export const used = 2;\n"})
     (clone.folder / "build").mkdir()
     (clone.folder / "build/git").symlink_to(shutil.which("git"))
@@ -159,8 +159,8 @@ def test_only_the_short_run_may_do_without_node_26(clone, monkeypatch, programs)
     monkeypatch.setenv("PATH", str(clone.folder / "build"))
     status, said = clone.lint("--changed=1")
     assert status == 0 and "eslint needs npm" in said and said.endswith(" 2 skipped\n"), said
-    status, said = clone.lint()
-    assert status == 1 and "Node.js 26" in said, said
+    assert clone.lint()[0] == 1
+    assert "Node.js 26" in capfd.readouterr().err
 
 
 def test_without_the_history_the_checks_say_that_they_are_skipped(clone):
