@@ -19,8 +19,9 @@
 #define LOOKUP_EVERY_MS 30000
 #define LOOKUP_FIRST_MS 100
 
-/* HAProxy waits a second for the answer to a health check, from the moment at which it connects. */
-#define SETTLE_MS       600
+/* HAProxy marks a node down after two checks without an answer, which take a second each. An early
+ * 503 would do that at once. */
+#define SETTLE_MS       1600
 #define SETTLE_EVERY_MS 5
 
 struct api_server {
@@ -87,8 +88,8 @@ static void start_polling(struct api_server *server)
 }
 
 /*
- * A new daemon does not know yet that its node is the primary. If a health check that has waited
- * for this daemon were told so, HAProxy would close the sessions of all clients.
+ * A new daemon does not know yet that its node is the primary, or a replica that receives WAL. If a
+ * health check that has waited for this daemon got 503, HAProxy would close all sessions.
  */
 static void on_settle(uv_timer_t *timer)
 {
@@ -97,7 +98,8 @@ static void on_settle(uv_timer_t *timer)
     int rc;
 
     server->ops->health(server->owner, &health);
-    if (health.primary || health.replica || uv_now(timer->loop) >= server->settled_ms) {
+    if (health.primary || (health.replica && !health.cut_off) || health.witness ||
+        uv_now(timer->loop) >= server->settled_ms) {
         rc = uv_timer_stop(timer);
         ASSERT(rc == 0);
         start_polling(server);

@@ -1233,6 +1233,42 @@ static void test_callers_wait_while_the_daemon_is_replaced(void **state)
     (void)close(fd);
 }
 
+static uint64_t fed_ms;
+
+/* PostgreSQL is up, but only its next sample shows that it still receives WAL. */
+static void be_fed_later(void *owner, struct ha_health *health)
+{
+    (void)owner;
+    *health = (struct ha_health){
+        .running = true,
+        .replica = true,
+        .cut_off = clock_boot_ms() < fed_ms,
+        .replication_state = "streaming",
+        .tags = "{}",
+    };
+}
+
+static void test_callers_wait_until_a_new_daemon_knows_that_its_replica_gets_wal(void **state)
+{
+    struct api_ops ops = api_node_ops;
+    struct err err;
+    int fd;
+
+    (void)state;
+    node.conf.restapi.listen.port = lose_a_daemon("127.0.0.1");
+    fd = dial_port(node.conf.restapi.listen.port);
+    say(fd, "GET /replica HTTP/1.1\r\nHost: x\r\n\r\n");
+
+    ops.health = be_fed_later;
+    fed_ms = clock_boot_ms() + 1000;
+    kept_take();
+    test_ok(api_server_open(&loop, &ops, &node, &node.conf, &server, &err), &err);
+    listen_to(fd);
+    hear(false);
+    assert_int_equal(answer.code, 200);
+    (void)close(fd);
+}
+
 static void test_the_next_daemon_may_have_another_address(void **state)
 {
     (void)state;
@@ -1768,6 +1804,7 @@ int main(void)
         TEST(test_who_waits_is_told_when_the_server_ends),
         TEST(test_an_address_in_use_is_refused),
         TEST(test_callers_wait_while_the_daemon_is_replaced),
+        TEST(test_callers_wait_until_a_new_daemon_knows_that_its_replica_gets_wal),
         TEST(test_the_next_daemon_may_have_another_address),
         TEST(test_several_addresses_are_listened_on),
         TLS(test_https_is_spoken_where_there_is_a_certificate),
