@@ -67,6 +67,7 @@ void health_query_init(struct health_query *query, const char *path)
     query->replication_state = NULL;
     query->mode_write = false;
     query->new_sessions = false;
+    query->holds_crowd = false;
     query->allow_isolated = false;
     query->too_many_tags = false;
     query->tag_count = 0;
@@ -85,6 +86,10 @@ void health_query_add(struct health_query *query, const char *name, const char *
         query->mode_write = text_equal(value, "write");
     } else if (text_equal(name, "new_sessions")) {
         query->new_sessions = query->kind == HEALTH_PRIMARY && text_equal(value, "true");
+    } else if (text_equal(name, "waiting")) {
+        int64_t count;
+
+        query->holds_crowd = value_count(value, &count) && count > HA_FEW_LOGINS;
     } else if (text_equal(name, "allow_isolated")) {
         query->allow_isolated = text_equal(value, "true");
     } else if (text_starts_with(name, "tag_")) {
@@ -155,6 +160,11 @@ static bool leads(const struct ha_health *health)
     return health->primary || health->standby_leader;
 }
 
+static bool are_to_wait(const struct health_query *query, const struct ha_health *health)
+{
+    return health->ends_soon || (health->awaits_replicas && query->holds_crowd);
+}
+
 static bool is_wanted(const struct health_query *query, const struct ha_health *health)
 {
     switch (query->kind) {
@@ -165,7 +175,7 @@ static bool is_wanted(const struct health_query *query, const struct ha_health *
     case HEALTH_LEADER:
         return health->lease;
     case HEALTH_PRIMARY:
-        return health->primary && !(query->new_sessions && health->ends_soon);
+        return health->primary && !(query->new_sessions && are_to_wait(query, health));
     case HEALTH_REPLICA:
         return is_replica(query, health);
     case HEALTH_READ_ONLY:

@@ -47,6 +47,7 @@ struct health_query {
     const char *replication_state; /* NULL: any. Borrowed, as all texts here. */
     bool mode_write;
     bool new_sessions;   /* The caller asks where to send new sessions, and ends no open ones. */
+    bool holds_crowd;    /* The caller holds more than HA_FEW_LOGINS back. */
     bool allow_isolated; /* The caller takes data of unknown age. */
     bool too_many_tags;  /* There are more tags than HEALTH_TAGS_MAX; the answer is 503. */
     uint32_t tag_count;

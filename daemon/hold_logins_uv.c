@@ -4,6 +4,8 @@
  * (balancers.h). When no new login can come any more, those that are under way get time to end, and
  * then the engine hears that it may stop PostgreSQL.
  *
+ * The engine also hears when many SYNs wait, and when the primary is crowded (ha/crowd.h).
+ *
  * All of this is best effort: if a step fails, the stop goes on, and logins are refused meanwhile.
  * A thread does the steps, one at a time.
  */
@@ -21,7 +23,9 @@
 #include "conf/value.h"
 #include "daemon/balancers.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/syn_count_sys.h"
 #include "daemon/vip/syn_queue_sys.h"
+#include "ha/crowd.h"
 #include "ha/report/view.h"
 #include "pgctl/os/aside_uv.h"
 #include "pgctl/os/logins_sys.h"
@@ -31,6 +35,8 @@
 #define IDLE_LOGINS_MS    500 /* A client that hangs in its login holds the stop up this long ... */
 #define BUSY_LOGINS_MS    2000 /* ... and a machine that is overloaded this long. */
 #define LOOK_WHILE_DUE_MS 3
+#define COUNT_EVERY_MS    250
+#define CROWD_LOGINS      32 /* With this many under way, the login of a replica may take seconds. */
 
 /* Only the thread has it while `is_working`. */
 struct job {
@@ -42,6 +48,8 @@ struct job {
     bool have_left;
     uint32_t released;
     pid_t postmaster;
+    uint16_t port;      /* Where it listens, ... */
+    uint32_t under_way; /* ... and how many logins it has. */
     enum status status;
     struct err err;
 };
@@ -52,11 +60,13 @@ struct logins {
     bool is_working;
     struct job job;
 
-    /* These two name a wait by its `since_ms`. */
+    /* These three name a wait by its `since_ms`. */
     uint64_t held[HA_PORTS]; /* The kernel was told of it; 0: of none. */
     uint64_t settled;        /* The logins that were under way at its beginning have ended. */
+    uint64_t crowded;        /* The engine has heard that many logins are in it. */
     uint64_t held_ms;        /* When the kernel last took a port. */
     bool have_left;          /* As the engine last said. */
+    uint64_t counted_ms;     /* When the logins at the server were last counted. */
     struct balancers balancers;
 
     bool was_tried;          /* Since the key was turned on. */
@@ -109,6 +119,13 @@ static void work_hold(void *context)
 static void work_settle(void *context)
 {
     logins_await(((struct logins *)context)->job.postmaster, IDLE_LOGINS_MS, BUSY_LOGINS_MS);
+}
+
+static void work_count(void *context)
+{
+    struct job *job = &((struct logins *)context)->job;
+
+    job->under_way = logins_count(job->postmaster, job->port);
 }
 
 static void work_release(void *context)
@@ -280,6 +297,51 @@ static bool is_server_quiet(struct logins *logins, uint64_t since_ms)
     return false;
 }
 
+/* --- Crowds. --- */
+
+/* True once for each wait. */
+static bool has_become_crowd(struct logins *logins, uint64_t since_ms)
+{
+    if (since_ms == 0 || logins->crowded == since_ms || logins->is_working ||
+        !logins->job.queue.is_open ||
+        syn_count_waiting(logins->job.queue.packets_fd) <= HA_FEW_LOGINS) {
+        return false;
+    }
+    logins->crowded = since_ms;
+    return true;
+}
+
+/* True once for each count that has found many. It begins the next count when that is due. */
+static bool is_server_crowded(struct logins *logins)
+{
+    const struct ha *ha = engine_ha(logins->daemon->engine);
+    struct job *job = &logins->job;
+
+    if (logins->is_working) {
+        return false;
+    }
+    if (job->under_way >= CROWD_LOGINS) {
+        if (!crowd_was_seen(ha) && crowd_is_suspected(ha)) {
+            log_info(
+                "%u logins are ahead of a synchronous replica that is connecting; it stays "
+                "synchronous for up to %d s",
+                job->under_way, CROWD_PATIENCE_MS / 1000);
+        }
+        job->under_way = 0;
+        return true;
+    }
+    if (time_since(clock_boot_ms(), logins->counted_ms) >= COUNT_EVERY_MS &&
+        crowd_is_suspected(ha)) {
+        logins->counted_ms = clock_boot_ms();
+        job->postmaster = local_server_pid(logins->daemon->local);
+        job->port = (uint16_t)logins->daemon->conf.conf.postgresql.listen.port;
+        begin_job(logins, work_count, on_done);
+    }
+    return false;
+}
+
+/* --- Each turn of the loop. --- */
+
 /* True if the engine has got an event, so that it may want something else now. */
 static bool step(struct logins *logins, struct ha_waiting_logins *wanted)
 {
@@ -299,6 +361,14 @@ static bool step(struct logins *logins, struct ha_waiting_logins *wanted)
         daemon_feed(daemon, (struct ha_event){.kind = HA_EVENT_SERVER_QUIET});
         return true;
     }
+    if (has_become_crowd(logins, server->since_ms)) {
+        daemon_feed(daemon, (struct ha_event){.kind = HA_EVENT_CROWD_WAITS});
+        return true;
+    }
+    if (server->since_ms == 0 && is_server_crowded(logins)) {
+        daemon_feed(daemon, (struct ha_event){.kind = HA_EVENT_SERVER_CROWDED});
+        return true;
+    }
     return false;
 }
 
@@ -313,8 +383,8 @@ void logins_keep(struct daemon *daemon)
     struct ha_waiting_logins wanted;
     int rc;
 
-    /* An event may end the daemon. There is one for each port. */
-    for (uint32_t i = 0; i <= HA_PORTS; i++) {
+    /* An event may end the daemon. There is one for each port, and one for a crowd. */
+    for (uint32_t i = 0; i <= HA_PORTS + 1; i++) {
         if (daemon->logins == NULL) {
             return;
         }

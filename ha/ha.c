@@ -392,6 +392,12 @@ static void take(struct ha *ha, const struct ha_event *event)
     case HA_EVENT_SERVER_QUIET:
         logins_quiet(ha, HA_PORT_SERVER);
         return;
+    case HA_EVENT_CROWD_WAITS:
+        ha->logins.are_many = ha->logins.since_ms[HA_PORT_SERVER] != 0;
+        return;
+    case HA_EVENT_SERVER_CROWDED:
+        ha->crowded_ms = ha->now_ms;
+        return;
     case HA_EVENT_RAFT:
         take_raft(ha, event->raft);
         return;

@@ -183,14 +183,18 @@ struct ha_raft {
     const char *shared_setting;
 };
 
+#define HA_FEW_LOGINS 50 /* A postmaster accepts this many in less than a tenth of a second. */
+
 enum ha_event_kind {
     HA_EVENT_TICK,
     HA_EVENT_MESSAGE,
-    HA_EVENT_FACTS,        /* PostgreSQL facts changed. */
-    HA_EVENT_DONE,         /* The action ended. */
-    HA_EVENT_HELD,         /* PgBouncer has done what ha_pooler() says, or does not answer. */
-    HA_EVENT_POOLER_QUIET, /* Logins at this port wait, as ha_waiting_logins() says ... */
-    HA_EVENT_SERVER_QUIET, /* ... and at this one, and none is under way any more. */
+    HA_EVENT_FACTS,          /* PostgreSQL facts changed. */
+    HA_EVENT_DONE,           /* The action ended. */
+    HA_EVENT_HELD,           /* PgBouncer has done what ha_pooler() says, or does not answer. */
+    HA_EVENT_POOLER_QUIET,   /* Logins at this port wait, as ha_waiting_logins() says ... */
+    HA_EVENT_SERVER_QUIET,   /* ... and at this one, and none is under way any more. */
+    HA_EVENT_CROWD_WAITS,    /* More than HA_FEW_LOGINS wait at those ports. */
+    HA_EVENT_SERVER_CROWDED, /* PostgreSQL has many logins under way; see crowd.h. */
     HA_EVENT_RAFT,
     HA_EVENT_PEER_DOWN, /* The last connection to another node was closed. */
     HA_EVENT_ASK,       /* Somebody outside wants the cluster to decide a command. */

@@ -125,6 +125,7 @@ struct ha_logins {
     uint64_t since_ms[HA_PORTS]; /* 0: they do not wait at this port. */
     bool is_quiet[HA_PORTS];     /* The daemon has said that they do. */
     uint64_t lost_ms;            /* When this primary ceased to serve; 0: it has not. */
+    bool are_many;               /* The daemon has said that a crowd waits. */
     bool has_served;             /* It served in the last step. */
     bool have_left;              /* The last ones that waited belong to another node. */
 };
@@ -466,6 +467,7 @@ struct ha {
     uint64_t slots_told_ms;
     struct pg_sync sync;    /* What PostgreSQL was told last; id 0: nothing. */
     uint64_t covered_epoch; /* In this epoch the standbys here have had everything. */
+    uint64_t crowded_ms;    /* When HA_EVENT_SERVER_CROWDED last came; 0: never. */
     struct ha_aim aim;
 
     struct {
@@ -671,6 +673,8 @@ void sync_choose_for_grant(const struct ha *ha, uint64_t node, struct cluster_sy
 bool sync_has_everything(const struct ha *ha, uint64_t node);
 /* The same if the primary were lost now, and each standby pledged what it has. */
 bool sync_would_have_everything(const struct ha *ha, uint64_t node);
+/* True if the standby with this status receives the WAL of this epoch. */
+bool sync_streams(const struct ha *ha, const struct ha_status *status);
 /* True if this primary was started again after a crash, and clients should not read there yet. */
 bool sync_keeps_clients_off(const struct ha *ha, uint64_t now_ms);
 /* Says where the WAL of each node ends, for whom commits waited, and if the grantee may lack some:

@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "base/words.h"
 #include "findings/older.h"
+#include "ha/crowd.h"
 #include "ha/ha_impl.h"
 #include "ha/sync_proof.h"
 #include "pgctl/standby_name.h"
@@ -49,7 +50,7 @@ static bool has_standby(const struct cluster_sync *rule, uint64_t node)
     return false;
 }
 
-static bool streams(const struct ha *ha, const struct ha_status *status)
+bool sync_streams(const struct ha *ha, const struct ha_status *status)
 {
     return status->run == PG_RUN_UP && status->in_recovery && status->streaming &&
            status->follows_epoch == ha->cluster.epoch && status->marker_epoch == ha->cluster.epoch;
@@ -77,7 +78,7 @@ static bool keeps_up(const struct ha *ha, const struct ha_status *status, uint64
                (!hangs && time_since(ha->now_ms, ha_streamed_ms(ha, node)) < LOST_MS &&
                 lag <= ha->dynamic.maximum_sync_lag_bytes && !trails(ha, node, TRAIL_MS));
     }
-    return streams(ha, status) && !hangs && lacks <= JOIN_LAG_BYTES &&
+    return sync_streams(ha, status) && !hangs && lacks <= JOIN_LAG_BYTES &&
            lag <= ha->dynamic.maximum_sync_lag_bytes && !trails(ha, node, 0);
 }
 
@@ -220,6 +221,37 @@ static uint32_t find_standbys(
     return count;
 }
 
+static bool is_among(const uint64_t *nodes, uint32_t count, uint64_t node)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (nodes[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A standby that is still connecting to a crowded primary stays, unless enough others stream. It is
+ * not known which one gets in first, so they all do. Returns the new number of nodes. */
+static uint32_t add_crowded_out(
+    const struct ha *ha, uint64_t primary, uint64_t nodes[CLUSTER_MEMBERS_MAX], uint32_t count)
+{
+    const struct cluster_sync *newest = cluster_newest_sync(&ha->cluster);
+
+    if (newest == NULL || count >= ha->dynamic.sync_node_count || !crowd_was_seen(ha)) {
+        return count;
+    }
+    for (uint32_t i = 0; i < newest->count; i++) {
+        const uint64_t node = newest->standbys[i].node;
+
+        if (!is_among(nodes, count, node) && can_be_waited_for(ha, node, primary, false, false) &&
+            ha_silent_ms(ha, node) < SILENT_MS && crowd_may_keep_out(ha, node)) {
+            nodes[count++] = node;
+        }
+    }
+    return count;
+}
+
 /* In the order of their numbers, so that the same standbys are the same rule. */
 static void add_standby(struct cluster_sync *rule, uint64_t node, uint64_t data_dir_id)
 {
@@ -281,6 +313,9 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
     if (count == 0 && serves && ha->dynamic.sync_strict) {
         count = find_standbys(ha, primary, serves, true, nodes);
     }
+    if (serves) {
+        count = add_crowded_out(ha, primary, nodes, count);
+    }
     for (uint32_t i = 0; i < count; i++) {
         const struct ha_status *status = ha_known_status(ha, nodes[i]);
         const bool is_preferred =
@@ -326,7 +361,7 @@ static bool has_passed_on(const struct ha *ha, const struct cluster_standby *sta
         return true; /* It has written it itself. */
     }
     return status != NULL && status->member.data_dir_id == standby->data_dir_id &&
-           streams(ha, status) && status->position.lsn >= lsn;
+           sync_streams(ha, status) && status->position.lsn >= lsn;
 }
 
 static bool standbys_have(const struct ha *ha, uint64_t lsn)
@@ -370,7 +405,7 @@ static void note_streams(struct ha *ha)
         struct ha_peer *peer = &ha->peers[i];
         const uint64_t lsn = peer->status.position.lsn;
 
-        if (ha_fresh_status(ha, peer->id) == NULL || !streams(ha, &peer->status)) {
+        if (ha_fresh_status(ha, peer->id) == NULL || !sync_streams(ha, &peer->status)) {
             continue;
         }
         if (lsn != peer->streamed_lsn || lsn >= primary_lsn) {
@@ -899,7 +934,7 @@ bool sync_is_kept_from_all(const struct ha *ha)
         const uint64_t node = ha->raft.members[i].id;
         const struct ha_status *status = ha_fresh_status(ha, node);
 
-        if (status != NULL && streams(ha, status)) {
+        if (status != NULL && sync_streams(ha, status)) {
             if (is_in_allowed_site(ha, node, ha->cluster.last.node)) {
                 return false;
             }

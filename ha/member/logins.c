@@ -11,10 +11,12 @@
  *      port is still open.
  *   3. Logins at PostgreSQL's port wait, and those that are under way come to their end.
  *
- * After a crash both ports wait at once. All of this is in the memory of one daemon, and no other
- * node depends on it.
+ * After a crash both ports wait at once. A few logins go on as soon as the next primary has the
+ * address, and a crowd lets its replicas go first (crowd.h). All of this is in the memory of one
+ * daemon, and no other node depends on it.
  */
 #include "base/time.h"
+#include "ha/crowd.h"
 #include "ha/member/member.h"
 
 /* A stop goes on after this time, even if the daemon has not said that the logins wait. */
@@ -115,8 +117,9 @@ static void await_primary(struct ha *ha)
     const struct ha_status *primary = hold_find_primary(ha);
     const bool is_back = primary != NULL && has_address(primary) &&
                          (node == ha->self ? serves(ha) : primary->run == PG_RUN_UP);
+    const bool yields = ha->logins.are_many && crowd_is_to_wait(ha, ha->now_ms);
 
-    if (is_back || time_since(ha->now_ms, ha->logins.lost_ms) >= HA_LOGINS_WAIT_MS) {
+    if ((is_back && !yields) || time_since(ha->now_ms, ha->logins.lost_ms) >= HA_LOGINS_WAIT_MS) {
         logins_let_go(ha);
         ha->logins.have_left = is_back && node != ha->self;
     }

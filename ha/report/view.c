@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "ha/crowd.h"
 #include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
@@ -86,6 +87,7 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
             lease && ha->cluster.last.standby && facts->run == PG_RUN_UP && facts->in_recovery,
         .running = facts->run == PG_RUN_UP && !facts->mute && !facts->freeze.is_frozen &&
                    ha->action.kind != PG_ACTION_STOP,
+        .awaits_replicas = crowd_is_to_wait(ha, now_ms),
         .ends_soon = logins_keep_balancers_off(ha),
         .replica = fit && facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
                    !facts->keeps_clients_out && !unfit_refuses(ha, now_ms) &&

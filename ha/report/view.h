@@ -25,8 +25,9 @@ struct ha_health {
     bool primary;        /* `lease`, and PostgreSQL is up, writable under this epoch, and serves. */
     bool standby_leader; /* `lease`, and PostgreSQL follows a primary outside of this cluster. */
     bool running;        /* PostgreSQL accepts connections. */
-    bool ends_soon;      /* Sessions of this primary go on, but new ones are to wait. */
-    bool replica;        /* In recovery. */
+    bool awaits_replicas; /* This primary is new, and a crowd of logins would keep them out. */
+    bool ends_soon;       /* Sessions of this primary go on, but new ones are to wait. */
+    bool replica;         /* In recovery. */
     bool streaming;
     bool sync_standby;   /* Commits wait for this node. */
     bool quorum_standby; /* They wait for some of several nodes, and this is one of them. */

@@ -1,6 +1,14 @@
 #include "pgctl/os/logins_sys.h"
 
+#include <arpa/inet.h>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <netinet/tcp.h>
 #include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/clock_sys.h"
 #include "base/text.h"
@@ -64,6 +72,57 @@ static void look(struct watched *watched)
             watched->some_work = watched->some_work || !proc_is_asleep(watched->pids[i]);
         }
     }
+}
+
+/* The kernel answers at once, and the few sockets that listen at one port fit into one datagram. */
+static uint32_t count_unaccepted(uint8_t family, uint16_t port)
+{
+    const struct {
+        struct nlmsghdr head;
+        struct inet_diag_req_v2 body;
+    } question = {
+        .head.nlmsg_len = sizeof question,
+        .head.nlmsg_type = SOCK_DIAG_BY_FAMILY,
+        .head.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP,
+        .body.sdiag_family = family,
+        .body.sdiag_protocol = IPPROTO_TCP,
+        .body.idiag_states = 1U << TCP_LISTEN,
+        .body.id.idiag_sport = htons(port),
+    };
+    const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    struct {
+        struct nlmsghdr head;
+        struct inet_diag_msg body;
+    } listener;
+    uint8_t answer[4096];
+    uint32_t count = 0;
+    ssize_t size = 0;
+
+    if (fd == -1) {
+        return 0;
+    }
+    if (send(fd, &question, sizeof question, 0) != -1) {
+        size = recv(fd, answer, sizeof answer, MSG_DONTWAIT);
+    }
+    (void)close(fd);
+    for (size_t at = 0; size > 0 && at + sizeof listener <= (size_t)size;
+         at += NLMSG_ALIGN(listener.head.nlmsg_len)) {
+        memcpy(&listener, &answer[at], sizeof listener);
+        if (listener.head.nlmsg_type != SOCK_DIAG_BY_FAMILY ||
+            listener.head.nlmsg_len < sizeof listener) {
+            break;
+        }
+        count += listener.body.idiag_rqueue;
+    }
+    return count;
+}
+
+uint32_t logins_count(pid_t postmaster, uint16_t port)
+{
+    struct watched watched = {.count = 0};
+
+    proc_each_newest(postmaster, NEWEST, watch_if_under_way, &watched);
+    return watched.count + count_unaccepted(AF_INET, port) + count_unaccepted(AF_INET6, port);
 }
 
 void logins_await(pid_t postmaster, uint64_t idle_ms, uint64_t most_ms)

@@ -20,4 +20,8 @@ bool logins_title_is_under_way(const char *title);
  */
 void logins_await(pid_t postmaster, uint64_t idle_ms, uint64_t most_ms);
 
+/* The connections in the accept queues of this port, and those of the postmaster's newest children
+ * that are in their login. What the kernel does not show counts as none. Call it on a thread. */
+uint32_t logins_count(pid_t postmaster, uint16_t port);
+
 #endif

@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "ha/crowd.h"
 #include "ha/ha_impl.h"
 #include "pgctl/record.h"
 
@@ -858,6 +859,12 @@ static void drive_logins(struct lab *lab, struct lab_node *node)
             lab->now_ms - waiting.ports[port].since_ms >= node->login_ms) {
             feed(lab, node, (struct ha_event){.kind = quiet[port]});
         }
+    }
+    if (node->many_logins_wait && waiting.ports[HA_PORT_SERVER].since_ms != 0) {
+        feed(lab, node, (struct ha_event){.kind = HA_EVENT_CROWD_WAITS});
+    }
+    if (node->is_crowded && crowd_is_suspected(node->ha)) {
+        feed(lab, node, (struct ha_event){.kind = HA_EVENT_SERVER_CROWDED});
     }
 }
 

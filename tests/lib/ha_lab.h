@@ -123,8 +123,10 @@ struct lab_node {
     struct ha_update update;
     struct lab_pg pg;
     struct lab_pooler pooler;
-    uint64_t login_ms;  /* With awaits_logins: a port is quiet after this time. */
-    uint32_t log_count; /* Entries it has ... */
+    uint64_t login_ms;     /* With awaits_logins: a port is quiet after this time. */
+    bool many_logins_wait; /* ... and the daemon then finds a crowd there. */
+    bool is_crowded;       /* Its server has many logins under way. */
+    uint32_t log_count;    /* Entries it has ... */
     uint32_t applied_count;
     bool applies_slowly; /* ... and applies one of in each step. */
     bool started_apart;  /* Its daemon was started while it was cut off. */

@@ -309,11 +309,36 @@ static void test_only_a_caller_that_asks_hears_of_a_stop_beforehand(void **state
     assert_int_equal(check_new_sessions("/primary", &standby), 503);
 }
 
+static uint32_t check_waiting(const char *count, const struct ha_health *health)
+{
+    struct health_query query;
+
+    health_query_init(&query, "/primary");
+    health_query_add(&query, "new_sessions", "true");
+    health_query_add(&query, "waiting", count);
+    return health_check(&query, health, NULL);
+}
+
+static void test_only_a_crowd_waits_for_the_replicas_of_a_new_primary(void **state)
+{
+    struct ha_health young = primary;
+
+    (void)state;
+    young.awaits_replicas = true;
+    assert_int_equal(check_waiting("51", &young), 503);
+    assert_int_equal(check_waiting("50", &young), 200);
+    assert_int_equal(check_waiting("", &young), 200);
+    assert_int_equal(check_waiting("many", &young), 200);
+    assert_int_equal(check_new_sessions("/primary", &young), 200);
+    assert_int_equal(check_waiting("1000", &primary), 200);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_path_in_every_state),
         cmocka_unit_test(test_only_a_caller_that_asks_hears_of_a_stop_beforehand),
+        cmocka_unit_test(test_only_a_crowd_waits_for_the_replicas_of_a_new_primary),
         cmocka_unit_test(test_a_limit_to_the_lag_is_measured_at_what_was_replayed),
         cmocka_unit_test(test_the_state_of_replication_can_be_asked_for),
         cmocka_unit_test(test_tags_filter_what_is_not_about_the_leader),

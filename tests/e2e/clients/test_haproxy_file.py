@@ -56,6 +56,7 @@ class Server(socketserver.ThreadingTCPServer):
     def __init__(self, port, handler, name, states):
         super().__init__(("::", port), handler)
         self.name, self.states, self.requests = name, states, 0
+        self.waiting = None  # The logins that HAProxy holds back, as it has last told this node.
         threading.Thread(target=self.serve_forever, args=(POLL_SECONDS,), daemon=True).start()
 
 
@@ -64,7 +65,10 @@ class Daemon(http.server.BaseHTTPRequestHandler):
         self.server.requests += 1
         state = self.server.states[self.server.name]
         body = f'{{"state": "{state}"}}'.encode()
-        self.send_response(200 if self.path in (*PATHS[state], "/patroni") else 503)
+        path, _, waiting = self.path.partition("&waiting=")
+        if waiting:
+            self.server.waiting = int(waiting)
+        self.send_response(200 if path in (*PATHS[state], "/patroni") else 503)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
@@ -203,6 +207,14 @@ def test_from_the_announcement_of_a_stop_logins_wait_for_the_next_primary(site, 
     site.wait_until("primary", "n2", status="UP")
     site.set_primary("n3")
     assert answer(login) == ""
+
+
+def test_the_nodes_hear_how_many_logins_wait(site):
+    site.start()
+    wait_for(lambda: site.servers["n2", REST_PORT].waiting == 0, "a check")
+    site.lose_primary()
+    site.hold(60)
+    wait_for(lambda: site.servers["n2", REST_PORT].waiting == 60, "their number")
 
 
 def test_the_first_refusal_is_enough_and_a_stop_may_be_called_off(site):
