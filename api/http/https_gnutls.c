@@ -7,13 +7,18 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/handshake_gnutls.h"
+#include "base/time.h"
 
 #define DEFAULT_CIPHERS "NORMAL"
 #define NO_OLD_VERSIONS ":-VERS-TLS1.0:-VERS-TLS1.1"
 #define WARNINGS_MAX    4
 #define PURPOSE_SIZE    128
+
+/* The key of the tickets could decrypt recorded sessions of TLS 1.2, so it does not live long. */
+#define TICKET_KEY_MS 3600000
 
 struct https {
     uint32_t users; /* Whoever opened it, and its sessions: GnuTLS does not copy credentials. */
@@ -21,6 +26,8 @@ struct https {
     gnutls_priority_t ciphers;
     gnutls_certificate_request_t request; /* Whether callers are asked for a certificate. */
     gnutls_x509_crt_t own_client;         /* That of ctl.certfile, or NULL. */
+    gnutls_datum_t ticket_key;            /* Only in memory. A reload voids all tickets. */
+    uint64_t ticket_key_ms;               /* When it was made. */
 };
 
 struct https_session {
@@ -176,6 +183,15 @@ enum status https_open(const struct conf *conf, struct https **out, struct err *
     return STATUS_OK;
 }
 
+static void forget_ticket_key(struct https *https)
+{
+    if (https->ticket_key.data != NULL) {
+        gnutls_memset(https->ticket_key.data, 0, https->ticket_key.size);
+        gnutls_free(https->ticket_key.data);
+        https->ticket_key.data = NULL;
+    }
+}
+
 void https_close(struct https *https)
 {
     if (https == NULL || --https->users > 0) {
@@ -188,6 +204,7 @@ void https_close(struct https *https)
     if (https->own_client != NULL) {
         gnutls_x509_crt_deinit(https->own_client);
     }
+    forget_ticket_key(https);
     free(https);
 }
 
@@ -267,6 +284,24 @@ static int require_certificate(gnutls_session_t tls)
 
 /* Sessions. */
 
+/* A load balancer connects for each health check. With a ticket it resumes its last session, which
+ * saves the signature: milliseconds of the loop with a large RSA key. The session copies the key.
+ */
+static bool offer_tickets(struct https *https, gnutls_session_t tls)
+{
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (https->ticket_key.data == NULL ||
+        time_since(now_ms, https->ticket_key_ms) >= TICKET_KEY_MS) {
+        forget_ticket_key(https);
+        https->ticket_key_ms = now_ms;
+        if (gnutls_session_ticket_key_generate(&https->ticket_key) != 0) {
+            return false;
+        }
+    }
+    return gnutls_session_ticket_enable_server(tls, &https->ticket_key) == 0;
+}
+
 struct https_session *https_session_open(struct https *https, int fd)
 {
     struct https_session *session = calloc(1, sizeof *session);
@@ -279,7 +314,8 @@ struct https_session *https_session_open(struct https *https, int fd)
     session->https = https;
     https->users++;
     if (gnutls_priority_set(session->tls, https->ciphers) != 0 ||
-        gnutls_credentials_set(session->tls, GNUTLS_CRD_CERTIFICATE, https->credentials) != 0) {
+        gnutls_credentials_set(session->tls, GNUTLS_CRD_CERTIFICATE, https->credentials) != 0 ||
+        !offer_tickets(https, session->tls)) {
         https_session_close(session);
         return NULL;
     }
@@ -314,6 +350,10 @@ int https_handshake(struct https_session *session)
     /* A warning is no failure. A caller that sends nothing else would keep us here. */
     for (int i = 0; i < WARNINGS_MAX; i++) {
         rc = gnutls_handshake(session->tls);
+        /* GnuTLS verifies nothing in a resumed session, whose certificate may have expired. */
+        if (rc == 0 && session->https->request == GNUTLS_CERT_REQUIRE) {
+            rc = require_certificate(session->tls);
+        }
         if (rc == 0) {
             return 0;
         }

@@ -3,6 +3,9 @@
  *
  * Nothing blocks. A function that would have to wait for the socket returns HTTPS_AGAIN. Call it
  * again when the socket is ready.
+ *
+ * Callers may resume their sessions with tickets, which are valid only at the `struct https` that
+ * has issued them. The certificate of a caller is verified again in each resumed session.
  */
 #ifndef PGBATON_API_HTTPS_GNUTLS_H
 #define PGBATON_API_HTTPS_GNUTLS_H
