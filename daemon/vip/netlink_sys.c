@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 
@@ -35,6 +36,11 @@ struct nlmsghdr *netlink_begin(
 int netlink_open(void)
 {
     return socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+}
+
+bool netlink_has_tracking(void)
+{
+    return access("/proc/sys/net/netfilter/nf_conntrack_count", F_OK) == 0;
 }
 
 /* No message asks for an acknowledgement, so the kernel answers only with errors. */

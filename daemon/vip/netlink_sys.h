@@ -5,6 +5,7 @@
 #define PGBATON_DAEMON_VIP_NETLINK_SYS_H
 
 #include <libmnl/libmnl.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"
@@ -27,6 +28,10 @@ struct nlmsghdr *netlink_begin(
 
 /* A socket for such requests; -1 with errno if there is none. */
 int netlink_open(void);
+
+/* Whether the kernel has loaded its connection tracking. A request for it would load the modules.
+ */
+bool netlink_has_tracking(void);
 
 /* Returns 0, or the first error. The kernel has done the work by then, and may have loaded a module
  * for it. Whatever else waits in the socket is thrown away. */

@@ -11,6 +11,7 @@
  * no others. */
 int raw_packet_send(const struct ip *destination, const uint8_t *bytes, size_t size)
 {
+    const int priority = RAW_PACKET_PRIORITY;
     struct sockaddr_storage to;
     char text[IP_TEXT_SIZE];
     socklen_t to_size;
@@ -23,7 +24,8 @@ int raw_packet_send(const struct ip *destination, const uint8_t *bytes, size_t s
     if (fd == -1) {
         return errno;
     }
-    if (sendto(fd, bytes, size, 0, (const struct sockaddr *)&to, to_size) == -1) {
+    if (setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &priority, sizeof priority) == -1 ||
+        sendto(fd, bytes, size, 0, (const struct sockaddr *)&to, to_size) == -1) {
         error = errno;
     }
     (void)close(fd);

@@ -9,7 +9,13 @@
 
 #include "base/ip.h"
 
-/* The bytes begin with the header of IP. It needs CAP_NET_RAW. Returns 0, or the error. */
+/* The packets have this priority, by which a rule can tell them from those of other programs. A
+ * mark could change their route. This value names no class of traffic control, and is an ordinary
+ * one for the kernel's default queues. */
+#define RAW_PACKET_PRIORITY 0xd430
+
+/* The bytes begin with the header of IP. It needs CAP_NET_RAW and CAP_NET_ADMIN. Returns 0, or the
+ * error. */
 int raw_packet_send(const struct ip *destination, const uint8_t *bytes, size_t size);
 
 #endif

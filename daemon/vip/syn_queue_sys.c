@@ -96,6 +96,10 @@ static enum status make_table(struct syn_queue *queue, struct err *err)
             "newer, with the modules nf_tables and nft_queue",
             strerror(error));
     }
+    if (netlink_has_tracking()) {
+        queue->nat_error = syn_rules_bypass_nat(
+            queue->rules_fd, queue->number, queue->addresses.items, queue->addresses.count);
+    }
     return STATUS_OK;
 }
 
@@ -263,8 +267,17 @@ static enum status pass_on(
     const struct syn_queue *queue, const struct packet *packet, bool have_left, struct err *err)
 {
     const bool is_sent = have_left && may_send(&queue->addresses, packet);
-    const int error = is_sent ? send_on(&packet->syn) : accept_here(queue, packet);
+    int error;
 
+    /* A SYN that is dropped costs its client a second. One that is masqueraded ends its login. */
+    if (is_sent && queue->nat_error != 0) {
+        return ERR(
+            err, IO,
+            "a SYN was not sent on to the next primary, because the kernel refuses the rule that "
+            "exempts it from NAT (%s); it needs the module nft_ct",
+            strerror(queue->nat_error));
+    }
+    error = is_sent ? send_on(&packet->syn) : accept_here(queue, packet);
     if (error == 0) {
         return STATUS_OK;
     }

@@ -30,6 +30,7 @@ struct syn_queue {
     int rules_fd;
     int packets_fd;
     uint16_t number;
+    int nat_error; /* Why NAT could change the SYNs that are sent on; 0: it cannot. */
     struct syn_addresses addresses;
 };
 

@@ -9,11 +9,18 @@
  *           ip daddr 10.0.0.50 ip saddr != 10.0.0.50 tcp flags & (syn | ack) == syn
  *               tcp dport @ports queue flags bypass to 54320
  *       }
+ *       chain send_logins {
+ *           type filter hook output priority raw - 10
+ *           ip daddr 10.0.0.50 ip saddr != 10.0.0.50 meta priority 0:d430 notrack
+ *       }
  *   }
  *
- * The chain comes before routing, because the address leaves while the SYNs still come. It also
- * comes before the connection tracking and the firewall, so a SYN that goes on here meets both as
- * if it had just arrived.
+ * The first chain comes before routing, because the address leaves while the SYNs still come. It
+ * also comes before the connection tracking and the firewall, so a SYN that goes on here meets both
+ * as if it had just arrived.
+ *
+ * The second chain keeps NAT away from the SYNs that are sent on. A node that masquerades would
+ * give them its own address, and the next primary would answer this node instead of the client.
  */
 #include "daemon/vip/syn_rules_sys.h"
 
@@ -29,12 +36,14 @@
 
 #include "base/text.h"
 #include "daemon/vip/netlink_sys.h"
+#include "daemon/vip/raw_packet_sys.h"
 #include "daemon/vip/syn.h"
 
-#define CHAIN    "hold_logins"
-#define PORTS    "ports"
-#define PORTS_ID 1
-#define PRIORITY (-310)
+#define CHAIN      "hold_logins"
+#define SEND_CHAIN "send_logins"
+#define PORTS      "ports"
+#define PORTS_ID   1
+#define PRIORITY   (-310)
 
 #define TABLE_HAS_OWNER   2  /* NFT_TABLE_F_OWNER, which older headers lack. */
 #define TYPE_INET_SERVICE 13 /* With it `nft` prints the elements as ports. */
@@ -211,10 +220,23 @@ static void add_rule(
     mnl_attr_nest_end(message, expressions);
 }
 
+static void add_chain(
+    struct netlink_request *request, uint16_t queue, const char *name, uint32_t hook_number)
+{
+    struct nlmsghdr *message = begin_change(request, NFT_MSG_NEWCHAIN, NLM_F_CREATE, queue);
+    struct nlattr *hook;
+
+    mnl_attr_put_strz(message, NFTA_CHAIN_NAME, name);
+    mnl_attr_put_strz(message, NFTA_CHAIN_TYPE, "filter");
+    hook = mnl_attr_nest_start(message, NFTA_CHAIN_HOOK);
+    mnl_attr_put_u32(message, NFTA_HOOK_HOOKNUM, htonl(hook_number));
+    mnl_attr_put_u32(message, NFTA_HOOK_PRIORITY, htonl((uint32_t)PRIORITY));
+    mnl_attr_nest_end(message, hook);
+}
+
 static void add_frame(struct netlink_request *request, uint16_t queue)
 {
     struct nlmsghdr *message;
-    struct nlattr *hook;
 
     message = begin_change(request, NFT_MSG_NEWTABLE, NLM_F_CREATE | NLM_F_EXCL, queue);
     mnl_attr_put_u32(message, NFTA_TABLE_FLAGS, htonl(TABLE_HAS_OWNER));
@@ -226,13 +248,7 @@ static void add_frame(struct netlink_request *request, uint16_t queue)
     mnl_attr_put_u32(message, NFTA_SET_KEY_TYPE, htonl(TYPE_INET_SERVICE));
     mnl_attr_put_u32(message, NFTA_SET_KEY_LEN, htonl(sizeof(uint16_t)));
 
-    message = begin_change(request, NFT_MSG_NEWCHAIN, NLM_F_CREATE, queue);
-    mnl_attr_put_strz(message, NFTA_CHAIN_NAME, CHAIN);
-    mnl_attr_put_strz(message, NFTA_CHAIN_TYPE, "filter");
-    hook = mnl_attr_nest_start(message, NFTA_CHAIN_HOOK);
-    mnl_attr_put_u32(message, NFTA_HOOK_HOOKNUM, htonl(NF_INET_PRE_ROUTING));
-    mnl_attr_put_u32(message, NFTA_HOOK_PRIORITY, htonl((uint32_t)PRIORITY));
-    mnl_attr_nest_end(message, hook);
+    add_chain(request, queue, CHAIN, NF_INET_PRE_ROUTING);
 }
 
 static int create(int fd, uint16_t queue, const struct ip addresses[], uint32_t count, enum way way)
@@ -259,6 +275,34 @@ int syn_rules_create(int fd, uint16_t queue, const struct ip addresses[], uint32
         error = create(fd, queue, addresses, count, way);
     }
     return error;
+}
+
+static void add_notrack(struct netlink_request *request, uint16_t queue, const struct ip *address)
+{
+    const uint32_t priority = RAW_PACKET_PRIORITY;
+    struct nlmsghdr *message =
+        begin_change(request, NFT_MSG_NEWRULE, NLM_F_CREATE | NLM_F_APPEND, queue);
+    struct nlattr *expressions;
+
+    mnl_attr_put_strz(message, NFTA_RULE_CHAIN, SEND_CHAIN);
+    expressions = mnl_attr_nest_start(message, NFTA_RULE_EXPRESSIONS);
+    match_address(message, address);
+    load_meta(message, NFT_META_PRIORITY);
+    compare(message, NFT_CMP_EQ, &priority, sizeof priority);
+    end_expression(message, begin_expression(message, "notrack"));
+    mnl_attr_nest_end(message, expressions);
+}
+
+int syn_rules_bypass_nat(int fd, uint16_t queue, const struct ip addresses[], uint32_t count)
+{
+    struct netlink_request request = {.last = NULL};
+
+    begin_batch(&request);
+    add_chain(&request, queue, SEND_CHAIN, NF_INET_LOCAL_OUT);
+    for (uint32_t i = 0; i < count; i++) {
+        add_notrack(&request, queue, &addresses[i]);
+    }
+    return commit(fd, &request);
 }
 
 int syn_rules_add_port(int fd, uint16_t queue, uint16_t port, uint64_t most_ms)

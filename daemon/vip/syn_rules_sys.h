@@ -22,6 +22,11 @@
 MUST_CHECK int syn_rules_create(
     int fd, uint16_t queue, const struct ip addresses[], uint32_t count);
 
+/* What raw_packet_send() sends to these addresses is not tracked, so NAT leaves its source alone.
+ */
+MUST_CHECK int syn_rules_bypass_nat(
+    int fd, uint16_t queue, const struct ip addresses[], uint32_t count);
+
 /* From now on, and for this long, SYNs for this port go into the queue. */
 MUST_CHECK int syn_rules_add_port(int fd, uint16_t queue, uint16_t port, uint64_t most_ms);
 

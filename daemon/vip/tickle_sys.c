@@ -291,12 +291,6 @@ static int expect_answer(int fd, const struct tickle_session *session)
     return error == EEXIST ? 0 : error;
 }
 
-/* -1 if the kernel follows no connections. A question would make it load the modules for that. */
-static int open_firewall(void)
-{
-    return access("/proc/sys/net/netfilter/nf_conntrack_count", F_OK) != 0 ? -1 : netlink_open();
-}
-
 /* --- The segments. --- */
 
 static int open_raw(const struct ip *ip)
@@ -356,7 +350,7 @@ enum status tickle_send(
     uint32_t *sent, struct err *err)
 {
     const int sockets = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    const int firewall = open_firewall();
+    const int firewall = netlink_has_tracking() ? netlink_open() : -1;
     enum status status = STATUS_OK;
 
     *sent = 0;

@@ -15,6 +15,8 @@ static void test_the_rules_for_the_most_and_longest_addresses_fit_one_request(vo
         assert_true(ip_parse("fd00::50", &addresses[i]));
     }
     assert_int_equal(syn_rules_create(-1, UINT16_MAX, addresses, SYN_QUEUE_ADDRESSES_MAX), EBADF);
+    assert_int_equal(
+        syn_rules_bypass_nat(-1, UINT16_MAX, addresses, SYN_QUEUE_ADDRESSES_MAX), EBADF);
 }
 
 int main(void)

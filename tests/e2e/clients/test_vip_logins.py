@@ -197,6 +197,24 @@ def test_logins_of_all_kinds_of_clients_reach_the_next_primary(
     wait_until_no_rule_is_left(lab)
 
 
+def test_logins_that_have_waited_work_on_nodes_that_masquerade(lab: Lab) -> None:
+    """As firewalld does after `--add-masquerade`."""
+    def masquerade(how: str) -> None:
+        for name in lab.nodes:
+            for program in ("iptables", "ip6tables"):
+                run(lab, name, f"{program} -w -t nat {how} POSTROUTING ! -o lo -j MASQUERADE")
+
+    outside = [PLAIN, ("client", VIP6, POSTGRES_PORT), ("behind", VIP, POSTGRES_PORT)]
+    masquerade("-A")
+    try:
+        with in_the_middle_of(lab, switch_over) as old:
+            logins = begin_waiting(lab, old, [*outside, (old, VIP, POSTGRES_PORT)])
+            repeat_no_syn(lab, outside)
+        finish_all(lab, logins)
+    finally:
+        masquerade("-D")
+
+
 def test_logins_wait_as_soon_as_a_child_of_the_postmaster_has_crashed(lab: Lab) -> None:
     """The postmaster refuses logins, and waits five seconds for the frozen process."""
     old = lab.wait_for_primary()
