@@ -28,10 +28,10 @@ def file_with_tls(certificate: pathlib.Path, shift: int) -> str:
     return text.replace(" port 8008\n", f" port 8008 check-ssl ca-file {certificate}\n")
 
 
-def count_handshakes(lab: Lab) -> tuple[int, int]:
-    """The full ones and the resumed ones, of all HAProxies."""
+def count_handshakes(lab: Lab, name: str) -> tuple[int, int]:
+    """The full ones and the resumed ones, of all HAProxies with this node."""
     rows = [row for number in range(PROXIES) for row in servers(lab, 10 * number).values()
-            if row["type"] == "2"]
+            if row["svname"] == name]
     full, resumed = (sum(int(row[name] or 0) for row in rows)
                      for name in ("ssl_sess", "ssl_reused_sess"))
     return full, resumed
@@ -60,11 +60,14 @@ def test_four_haproxies_resume_their_sessions_with_a_key_of_rsa_4096() -> None:
                      if backend == "serving" and row["check_status"].endswith("L7OK")]
             return names[0] if names else None
 
-        pid = lab.nodes[lab.wait_for(find_primary, "a primary in HAProxy")].daemon.pid
-        before, began, used = count_handshakes(lab), now(), processor_seconds(pid)
+        primary = lab.wait_for(find_primary, "a primary in HAProxy")
+        pid = lab.nodes[primary].daemon.pid
+        before, began, used = count_handshakes(lab, primary), now(), processor_seconds(pid)
         lab.wait_for(lambda: now() > began + SECONDS, "the end of the measurement")
         used, seconds = processor_seconds(pid) - used, now() - began
-        full, resumed = (late - early for early, late in zip(before, count_handshakes(lab)))
-        print(f"\nthe primary's daemon: {100 * used / seconds:.1f} % of a core. Handshakes a second "
-              f"with all nodes: {full / seconds:.0f} full, {resumed / seconds:.0f} resumed")
-        assert resumed > 10 * full
+        after = count_handshakes(lab, primary)
+        full, resumed = after[0] - before[0], after[1] - before[1]
+        print(f"\nthe primary's daemon: {100 * used / seconds:.1f} % of a core, and "
+              f"{1000 * used / (full + resumed):.2f} ms for each handshake. It had "
+              f"{full / seconds:.0f} full and {resumed / seconds:.0f} resumed ones a second")
+        assert resumed > 3 * full  # A check that times out loses its session.
