@@ -8,6 +8,7 @@
 
 #define KIND_REPORT  1
 #define FLAG_SETTLED 1
+#define FLAG_PARTIAL 2
 #define HEAD_BYTES   18
 
 /* Places in a group. */
@@ -32,7 +33,7 @@ static uint16_t get_u16(const uint8_t *bytes)
     return (uint16_t)(bytes[0] << 8 | bytes[1]);
 }
 
-static int compare_groups(const struct tickle_session *a, const struct tickle_session *b)
+int tickle_compare_groups(const struct tickle_session *a, const struct tickle_session *b)
 {
     int order = memcmp(&a->server, &b->server, sizeof a->server);
 
@@ -42,13 +43,16 @@ static int compare_groups(const struct tickle_session *a, const struct tickle_se
     return order != 0 ? order : memcmp(&a->client, &b->client, sizeof a->client);
 }
 
-static int compare_sessions(const void *left, const void *right)
+int tickle_compare(const struct tickle_session *a, const struct tickle_session *b)
 {
-    const struct tickle_session *a = left;
-    const struct tickle_session *b = right;
-    const int order = compare_groups(a, b);
+    const int order = tickle_compare_groups(a, b);
 
     return order != 0 ? order : a->client_port - b->client_port;
+}
+
+static int compare_sessions(const void *left, const void *right)
+{
+    return tickle_compare(left, right);
 }
 
 uint32_t tickle_unite(struct tickle_session sessions[], uint32_t count)
@@ -80,12 +84,14 @@ uint32_t tickle_encode(
     uint8_t *group = NULL;
 
     bytes[0] = KIND_REPORT;
-    bytes[1] = head->is_settled ? FLAG_SETTLED : 0;
+    bytes[1] =
+        (uint8_t)((head->is_settled ? FLAG_SETTLED : 0) | (head->is_partial ? FLAG_PARTIAL : 0));
     put_u64(&bytes[2], head->epoch);
     put_u64(&bytes[10], head->holder);
     qsort(sessions, head->count, sizeof *sessions, compare_sessions);
     for (uint32_t i = 0; i < head->count; i++) {
-        const bool is_first = group == NULL || compare_groups(&sessions[i - 1], &sessions[i]) != 0;
+        const bool is_first =
+            group == NULL || tickle_compare_groups(&sessions[i - 1], &sessions[i]) != 0;
 
         if (size + (is_first ? GROUP_BYTES : 0) + 2 > TICKLE_REPORT_MAX) {
             head->count = i;
@@ -132,6 +138,7 @@ bool tickle_decode(const uint8_t *bytes, uint32_t size, struct tickle_head *head
         .epoch = get_u64(&bytes[2]),
         .holder = get_u64(&bytes[10]),
         .is_settled = (bytes[1] & FLAG_SETTLED) != 0,
+        .is_partial = (bytes[1] & FLAG_PARTIAL) != 0,
     };
     while (at + GROUP_BYTES <= size) {
         struct tickle_session session;

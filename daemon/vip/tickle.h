@@ -36,6 +36,7 @@ struct tickle_head {
     uint64_t holder; /* The node that has the addresses in this epoch. */
     uint32_t count;  /* Of the sessions. */
     bool is_settled; /* It has ended the sessions of all earlier epochs. */
+    bool is_partial; /* The holder may have had other sessions when it lost the addresses. */
 };
 
 /* What a client says to the segment. */
@@ -44,6 +45,10 @@ struct tickle_answer {
     bool is_reset;     /* It has no such session. */
     uint32_t expected; /* Otherwise the number that it expects from the server. */
 };
+
+/* The order of the groups in a report, and that of its sessions. */
+int tickle_compare_groups(const struct tickle_session *a, const struct tickle_session *b);
+int tickle_compare(const struct tickle_session *a, const struct tickle_session *b);
 
 /* Sorts the sessions, and keeps one of those that are the same. Returns how many are left. */
 uint32_t tickle_unite(struct tickle_session sessions[], uint32_t count);

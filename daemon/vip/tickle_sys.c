@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/inet_diag.h>
+#include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
@@ -22,7 +23,8 @@
 #include "daemon/vip/netlink_sys.h"
 
 #define ANSWER_BYTES 32768 /* The kernel fills no larger part of a list. */
-#define EXPECT_S     3     /* A client has this long for its answer. */
+#define EXPECT_S     3     /* A client has this long for its answer ... */
+#define GUESS_S      1     /* ... and this long after a probe, of which there are thousands. */
 
 /* In FIN_WAIT1 the client may not have heard of the end yet. */
 #define STATES_OF_SESSIONS (1U << TCP_ESTABLISHED | 1U << TCP_FIN_WAIT1)
@@ -260,7 +262,7 @@ static void add_direction(
  * the last segments pass, and a SYN from the same port still meets all rules. Returns 0, or the
  * error.
  */
-static int expect_answer(int fd, const struct tickle_session *session)
+static int expect_answer(int fd, const struct tickle_session *session, bool is_guess)
 {
     const uint8_t bits = IP_CT_TCP_FLAG_BE_LIBERAL | IP_CT_TCP_FLAG_CLOSE_INIT;
     const struct nf_ct_tcp_flags flags = {.flags = bits, .mask = bits};
@@ -279,7 +281,10 @@ static int expect_answer(int fd, const struct tickle_session *session)
     add_direction(
         message, CTA_TUPLE_REPLY, &session->server, session->server_port, &session->client,
         session->client_port);
-    mnl_attr_put_u32(message, CTA_TIMEOUT, htonl(EXPECT_S));
+    mnl_attr_put_u32(message, CTA_TIMEOUT, htonl(is_guess ? GUESS_S : EXPECT_S));
+    if (is_guess) { /* Otherwise the client's reset would keep the entry for ten seconds. */
+        mnl_attr_put_u32(message, CTA_STATUS, htonl(IPS_CONFIRMED | IPS_FIXED_TIMEOUT));
+    }
     info = mnl_attr_nest_start(message, CTA_PROTOINFO);
     tcp = mnl_attr_nest_start(message, CTA_PROTOINFO_TCP);
     mnl_attr_put_u8(message, CTA_PROTOINFO_TCP_STATE, TCP_CONNTRACK_CLOSE);
@@ -289,6 +294,36 @@ static int expect_answer(int fd, const struct tickle_session *session)
     mnl_attr_nest_end(message, info);
     error = netlink_ask(fd, &entry);
     return error == EEXIST ? 0 : error;
+}
+
+static enum status explain_refused_entry(int error, struct err *err)
+{
+    return ERR(
+        err, IO,
+        "the firewall may take the answers of clients for new connections, because the "
+        "kernel refuses an entry (%s); it needs the module nf_conntrack_netlink",
+        strerror(error));
+}
+
+/* 0 if there is no such file. */
+static uint64_t read_number(const char *path)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    char text[32];
+    const ssize_t size = fd == -1 ? -1 : read(fd, text, sizeof text - 1);
+
+    if (fd != -1) {
+        (void)close(fd);
+    }
+    text[size < 0 ? 0 : size] = '\0';
+    return strtoull(text, NULL, 10);
+}
+
+bool tickle_has_room(void)
+{
+    const uint64_t most = read_number("/proc/sys/net/netfilter/nf_conntrack_max");
+
+    return most == 0 || read_number("/proc/sys/net/netfilter/nf_conntrack_count") < most / 2;
 }
 
 /* --- The segments. --- */
@@ -321,68 +356,135 @@ static socklen_t socket_address(const struct ip *ip, struct sockaddr_storage *ad
     return ip_socket_address(text, 0, address);
 }
 
-/* Each has its own socket, so segments that wait for a dead client's ARP hold up no others. Returns
- * 0, or the error. */
-static int send_segment(const struct tickle_session *session)
+/* The sockets of one batch. */
+struct sender {
+    int sockets;
+    int firewall; /* -1: the kernel tracks no connections. */
+    int raw;      /* -1: the next segment opens it. */
+};
+
+static struct sender open_sender(void)
+{
+    return (struct sender){
+        .sockets = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG),
+        .firewall = netlink_has_tracking() ? netlink_open() : -1,
+        .raw = -1,
+    };
+}
+
+static void close_socket(int *fd)
+{
+    if (*fd != -1) {
+        (void)close(*fd);
+    }
+    *fd = -1;
+}
+
+static void close_sender(struct sender *sender)
+{
+    close_socket(&sender->raw);
+    close_socket(&sender->firewall);
+    close_socket(&sender->sockets);
+}
+
+/* Returns 0, or the error. */
+static int send_segment(struct sender *sender, const struct tickle_session *session)
 {
     uint8_t segment[TICKLE_SEGMENT_BYTES];
-    struct sockaddr_storage from;
-    struct sockaddr_storage to;
-    const socklen_t from_size = socket_address(&session->server, &from);
-    const socklen_t to_size = socket_address(&session->client, &to);
-    const int fd = open_raw(&session->server);
-    int error = 0;
+    struct sockaddr_storage address;
+    socklen_t size;
 
-    if (fd == -1) {
-        return errno;
+    if (sender->raw == -1) {
+        size = socket_address(&session->server, &address);
+        sender->raw = open_raw(&session->server);
+        if (sender->raw == -1 || bind(sender->raw, (const struct sockaddr *)&address, size) == -1) {
+            return errno;
+        }
     }
     tickle_segment(session, segment);
-    if (bind(fd, (const struct sockaddr *)&from, from_size) == -1 ||
-        sendto(fd, segment, sizeof segment, 0, (const struct sockaddr *)&to, to_size) == -1) {
-        error = errno;
-    }
-    (void)close(fd);
-    return error;
+    size = socket_address(&session->client, &address);
+    return sendto(
+               sender->raw, segment, sizeof segment, 0, (const struct sockaddr *)&address, size) ==
+                   -1
+               ? errno
+               : 0;
+}
+
+static enum status explain_unsent(const struct tickle_session *session, int error, struct err *err)
+{
+    char client[IP_TEXT_SIZE];
+
+    ip_print(&session->client, client, sizeof client);
+    return ERR(
+        err, IO, "a segment to %s was not sent (%s); look at the firewall and the routes", client,
+        strerror(error));
+}
+
+static bool needs_segment(
+    const struct sender *sender, const struct tickle_doors *doors,
+    const struct tickle_session *session)
+{
+    return tickle_has_address(doors, &session->server) && !is_here(sender->sockets, session);
 }
 
 enum status tickle_send(
     const struct tickle_doors *doors, const struct tickle_session sessions[], uint32_t count,
     uint32_t *sent, struct err *err)
 {
-    const int sockets = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    const int firewall = netlink_has_tracking() ? netlink_open() : -1;
+    struct sender sender = open_sender();
     enum status status = STATUS_OK;
 
     *sent = 0;
     for (uint32_t i = 0; i < count; i++) {
-        char client[IP_TEXT_SIZE];
         int error;
 
-        if (!tickle_has_address(doors, &sessions[i].server) || is_here(sockets, &sessions[i])) {
+        if (!needs_segment(&sender, doors, &sessions[i])) {
             continue;
         }
-        error = firewall == -1 ? 0 : expect_answer(firewall, &sessions[i]);
+        error = sender.firewall == -1 ? 0 : expect_answer(sender.firewall, &sessions[i], false);
         if (error != 0) {
-            status =
-                ERR(err, IO,
-                    "the firewall may take the answers of clients for new connections, because the "
-                    "kernel refuses an entry (%s); it needs the module nf_conntrack_netlink",
-                    strerror(error));
+            status = explain_refused_entry(error, err);
         }
-        error = send_segment(&sessions[i]);
+        error = send_segment(&sender, &sessions[i]);
+        /* Each has its own socket, so segments that wait for a dead client's ARP hold up no others.
+         */
+        close_socket(&sender.raw);
         *sent += error == 0;
         if (error != 0 && error != EADDRNOTAVAIL) { /* Then the guard has removed the address. */
-            ip_print(&sessions[i].client, client, sizeof client);
-            status = ERR(
-                err, IO, "a segment to %s was not sent (%s); look at the firewall and the routes",
-                client, strerror(error));
+            status = explain_unsent(&sessions[i], error, err);
         }
     }
-    if (firewall != -1) {
-        (void)close(firewall);
+    close_sender(&sender);
+    return status;
+}
+
+/* Without its entry a probe stays unsent, because a guess must not get a client banned. */
+static enum status send_probe(
+    struct sender *sender, const struct tickle_session *session, struct err *err)
+{
+    int error = sender->firewall == -1 ? 0 : expect_answer(sender->firewall, session, true);
+
+    if (error != 0) {
+        return explain_refused_entry(error, err);
     }
-    if (sockets != -1) {
-        (void)close(sockets);
+    error = send_segment(sender, session);
+    return error == 0 ? STATUS_OK : explain_unsent(session, error, err);
+}
+
+enum status tickle_probe(
+    const struct tickle_doors *doors, const struct tickle_session sessions[], uint32_t count,
+    uint32_t *sent, struct err *err)
+{
+    struct sender sender = open_sender();
+    enum status status = STATUS_OK;
+
+    *sent = 0;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        if (needs_segment(&sender, doors, &sessions[i])) {
+            status = send_probe(&sender, &sessions[i], err);
+            *sent += status == STATUS_OK;
+        }
     }
+    close_sender(&sender);
     return status;
 }

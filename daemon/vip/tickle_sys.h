@@ -56,4 +56,14 @@ MUST_CHECK enum status tickle_send(
     const struct tickle_doors *doors, const struct tickle_session sessions[], uint32_t count,
     uint32_t *sent, struct err *err);
 
+/* False while the connection tracking of this machine is half full. Probes must not take the places
+ * that real connections need. */
+bool tickle_has_room(void);
+
+/* As tickle_send(), for sessions that are only guessed (probe.h), and all between the same two
+ * addresses. The first failure stops it. */
+MUST_CHECK enum status tickle_probe(
+    const struct tickle_doors *doors, const struct tickle_session sessions[], uint32_t count,
+    uint32_t *sent, struct err *err);
+
 #endif

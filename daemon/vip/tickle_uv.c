@@ -4,6 +4,9 @@
  * the next holder sends each client a segment with wrong numbers. The client corrects them, and our
  * kernel, which has no such connection, answers with a reset that has the right ones.
  *
+ * A holder that is lost has not reported its last sessions. So after the rounds for the known ones,
+ * the next holder probes the ports that those may have (probe.h).
+ *
  * parting_uv.h has the part of a holder that still runs when the address leaves it.
  *
  * All of this is best effort, and no failover waits for it. A worker thread does what grows with
@@ -26,6 +29,7 @@
 #include "conf/value.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/vip/parting_uv.h"
+#include "daemon/vip/probe.h"
 #include "daemon/vip/tickle_sys.h"
 #include "ha/report/view.h"
 
@@ -44,6 +48,13 @@
 
 #define BATCH    100 /* Segments in one go ... */
 #define BATCH_MS 5   /* ... and the pause after it. */
+
+#define PROBE_BATCH_MS    50     /* So there are at most 2,000 probes a second. */
+#define PROBES_MOST_MS    600000 /* For all of them. */
+#define SYN_PAUSE_MOST_MS 64000  /* Between two SYNs of a login, with the defaults of Linux. */
+
+/* A holder whose loop has stood still for this long may have missed sessions that are gone now. */
+#define STANDSTILL_MS 1000
 
 #define TELL_AGAIN_MS 1000
 
@@ -73,6 +84,7 @@ struct job {
     struct tickle_session sessions[BATCH];
     uint32_t count;
     uint32_t sent;
+    bool has_waited; /* The firewall had no room for probes, so none was sent. */
 };
 
 struct rounds {
@@ -80,10 +92,19 @@ struct rounds {
     uint32_t report; /* The next session is in this report ... */
     uint32_t next;   /* ... and has this number. */
     uint32_t sent;   /* In this round. */
+    uint64_t began_ms;
     uint64_t due_ms;
     uint64_t end_ms; /* The first round that ends after this time is the last one. */
     bool are_over;
     bool has_failed; /* In any round. */
+};
+
+struct probes {
+    struct probe_plan plan;
+    uint64_t due_ms;
+    uint64_t end_ms;
+    uint32_t sent;
+    struct err failure; /* The last one; "": none. */
 };
 
 struct tickle {
@@ -97,6 +118,13 @@ struct tickle {
     uint64_t epoch;            /* In which this node holds them; 0: it does not. */
     uint64_t look_ms;
     struct rounds rounds;
+    uint64_t turn_ms; /* Of the last call of tickle_keep(). */
+
+    struct probe_clients clients;
+    uint64_t lost_epoch; /* The holders up to this epoch may not have left in an orderly way. */
+    uint64_t lost_ms;    /* When this node learned that. */
+    uint64_t revoked_epoch;
+    struct probes *probes; /* NULL: none are left to send. */
 
     struct tickle_doors held; /* As `doors` were while `epoch` was not 0. */
     struct parting *parting;  /* NULL: no sessions of this node wait for a holder. */
@@ -145,6 +173,38 @@ static void forget_settled(struct tickle *tickle)
     }
 }
 
+/* The caller frees the sessions. */
+static struct tickle_session *read_sessions(const uint8_t *bytes, uint32_t size, uint32_t count)
+{
+    struct tickle_session *sessions = malloc(((size_t)count + 1) * sizeof *sessions);
+
+    ASSERT(sessions != NULL);
+    (void)tickle_read(bytes, size, 0, sessions, count);
+    return sessions;
+}
+
+/* The new report is about to take the place of `old`. */
+static void note_clients(
+    struct tickle *tickle, const struct report *old, const struct tickle_head *head,
+    const uint8_t *bytes, uint32_t size)
+{
+    const uint32_t old_count = old->head.epoch == head->epoch ? old->head.count : 0;
+    struct tickle_session *before = read_sessions(old->bytes, old->size, old_count);
+    struct tickle_session *after = read_sessions(bytes, size, head->count);
+
+    probe_note(
+        &tickle->clients, (struct probe_sessions){before, old_count},
+        (struct probe_sessions){after, head->count}, clock_boot_ms());
+    free(before);
+    free(after);
+}
+
+static void note_loss(struct tickle *tickle, uint64_t epoch)
+{
+    tickle->lost_epoch = u64_max(tickle->lost_epoch, epoch);
+    tickle->lost_ms = clock_boot_ms();
+}
+
 static void store(
     struct tickle *tickle, const struct tickle_head *head, const uint8_t *bytes, uint32_t size,
     uint32_t untold)
@@ -154,6 +214,10 @@ static void store(
 
     if (report->size == size && memcmp(report->bytes, bytes, size) == 0) {
         return;
+    }
+    /* The probes are planned at the end of the rounds, and need the ports from before the loss. */
+    if (head->epoch != tickle->epoch || tickle->rounds.are_over) {
+        note_clients(tickle, report, head, bytes, size);
     }
     copy = realloc(report->bytes, size);
     ASSERT(copy != NULL);
@@ -207,6 +271,12 @@ void tickle_peer_up(struct daemon *daemon, uint64_t node)
             tickle->tell_ms = 0;
         }
     }
+    /* A holder that boots before the others can fail over may hand over as if it were planned. */
+    for (uint32_t i = 0; tickle != NULL && i < REPORTS; i++) {
+        if (tickle->reports[i].head.holder == node) {
+            note_loss(tickle, tickle->reports[i].head.epoch);
+        }
+    }
 }
 
 void tickle_received(struct daemon *daemon, uint64_t from, const uint8_t *bytes, uint32_t size)
@@ -224,6 +294,9 @@ void tickle_received(struct daemon *daemon, uint64_t from, const uint8_t *bytes,
         log_debug("peer %016llx has sent no report of sessions", (unsigned long long)from);
     } else if (from == head.holder || find_place(tickle, head.epoch)->head.epoch != head.epoch) {
         store(tickle, &head, bytes, size, 0); /* What another node passes on may be older. */
+        if (head.holder == raft_id(daemon->self_address)) {
+            note_loss(tickle, head.epoch); /* This daemon has lost its memory. */
+        }
     }
 }
 
@@ -235,6 +308,7 @@ static void release(struct tickle *tickle)
         for (uint32_t i = 0; i < REPORTS; i++) {
             forget(&tickle->reports[i]);
         }
+        free(tickle->probes);
         free(tickle);
     }
 }
@@ -249,6 +323,7 @@ static void begin_job(struct tickle *tickle, uv_work_cb work, uv_after_work_cb d
         .epoch = tickle->epoch,
         .holder = raft_id(tickle->daemon->self_address),
         .is_settled = tickle->rounds.are_over,
+        .is_partial = true,
     };
     rc = uv_queue_work(&tickle->daemon->loop, &tickle->job.work, work, done);
     ASSERT(rc == 0); /* It refuses only a missing work function. */
@@ -351,6 +426,116 @@ static void on_sent(uv_work_t *work, int status)
     release(tickle);
 }
 
+/* --- The probes. --- */
+
+static bool lacks_sessions(const struct tickle *tickle, const struct tickle_head *head)
+{
+    return head->is_partial && head->epoch <= tickle->lost_epoch && head->epoch != tickle->epoch;
+}
+
+/*
+ * A probe can spoil the entry of a login in the client's connection tracking, as long as its SYN
+ * has no answer. The pauses between SYNs double, so the probes wait for as long as the outage has
+ * lasted.
+ */
+static void plan_probes(struct tickle *tickle, uint64_t now_ms)
+{
+    const uint64_t outage_ms = time_since(tickle->rounds.began_ms, tickle->lost_ms);
+    bool are_needed = false;
+
+    for (const struct report *report = tickle->reports; report < &tickle->reports[REPORTS];
+         report++) {
+        if (lacks_sessions(tickle, &report->head)) {
+            note_clients(tickle, report, &report->head, report->bytes, report->size);
+            are_needed = true;
+        }
+    }
+    if (!are_needed) {
+        return;
+    }
+    free(tickle->probes);
+    tickle->probes = calloc(1, sizeof *tickle->probes);
+    ASSERT(tickle->probes != NULL);
+    probe_plan(&tickle->clients, tickle->lost_ms, &tickle->probes->plan);
+    tickle->probes->due_ms = now_ms + u64_min(outage_ms, SYN_PAUSE_MOST_MS);
+    tickle->probes->end_ms = tickle->probes->due_ms + PROBES_MOST_MS;
+    if (tickle->probes->plan.clients.count > 0) {
+        log_info(
+            "vip: probing %u client addresses for sessions that the lost primary did not report",
+            tickle->probes->plan.clients.count);
+    }
+}
+
+static void end_probes(struct tickle *tickle, bool is_done)
+{
+    const struct probes *probes = tickle->probes;
+
+    if (!is_done || probes->failure.text[0] != '\0') {
+        log_warning(
+            "vip: sent %u probes, but sessions of the lost primary may still hang: %s",
+            probes->sent,
+            is_done ? probes->failure.text : "the others were not sent within ten minutes");
+    } else if (probes->plan.clients.count > 0) {
+        log_info("vip: sent %u probes", probes->sent);
+    }
+    free(tickle->probes);
+    tickle->probes = NULL;
+}
+
+static void work_probe(uv_work_t *work)
+{
+    struct job *job = container_of(work, struct job, work);
+
+    job->has_waited = !tickle_has_room();
+    if (!job->has_waited) {
+        job->status = tickle_probe(&job->doors, job->sessions, job->count, &job->sent, &job->err);
+    }
+}
+
+static void on_probed(uv_work_t *work, int status)
+{
+    struct tickle *tickle = container_of(work, struct tickle, job.work);
+    struct probes *probes = tickle->probes;
+    const struct job *job = &tickle->job;
+
+    ASSERT(status == 0); /* It is never cancelled. */
+    tickle->is_working = false;
+    probes->due_ms = clock_boot_ms() + PROBE_BATCH_MS;
+    if (!job->has_waited) {
+        probes->sent += job->sent;
+        if (job->status == STATUS_OK) {
+            probe_advance(&probes->plan, job->count);
+        } else {
+            probes->failure = job->err;
+            probe_skip_range(&probes->plan);
+        }
+    }
+    release(tickle);
+}
+
+static bool do_logins_wait(const struct daemon *daemon)
+{
+    struct ha_waiting_logins waiting;
+
+    ha_waiting_logins(engine_ha(daemon->engine), &waiting);
+    return waiting.ports[HA_PORT_POOLER].since_ms != 0 ||
+           waiting.ports[HA_PORT_SERVER].since_ms != 0;
+}
+
+static void send_probes(struct tickle *tickle, uint64_t now_ms)
+{
+    struct job *job = &tickle->job;
+
+    job->count = probe_peek(&tickle->probes->plan, job->sessions, BATCH);
+    if (job->count == 0 || now_ms >= tickle->probes->end_ms) {
+        end_probes(tickle, job->count == 0);
+    } else if (do_logins_wait(tickle->daemon)) {
+        tickle->probes->due_ms = now_ms + PROBE_BATCH_MS;
+    } else {
+        begin_job(tickle, work_probe, on_probed);
+    }
+}
+
 /* --- The rounds. --- */
 
 static void end_round(struct rounds *rounds, uint64_t now_ms)
@@ -363,6 +548,7 @@ static void end_round(struct rounds *rounds, uint64_t now_ms)
     *rounds = (struct rounds){
         .number = rounds->number + 1,
         .due_ms = now_ms + u64_min((uint64_t)ROUND_MS << u64_min(slow, 8), ROUND_MOST_MS),
+        .began_ms = rounds->began_ms,
         .end_ms = rounds->end_ms,
         .has_failed = rounds->has_failed,
         .are_over = now_ms >= rounds->end_ms,
@@ -388,6 +574,18 @@ static void send_batch(struct tickle *tickle, uint64_t now_ms)
         }
     }
     end_round(rounds, now_ms);
+    if (rounds->are_over) {
+        plan_probes(tickle, now_ms);
+    }
+}
+
+/* Of the next batch, of a round or of probes. */
+static uint64_t find_due_ms(const struct tickle *tickle)
+{
+    if (!tickle->rounds.are_over) {
+        return tickle->rounds.due_ms;
+    }
+    return tickle->probes == NULL ? UINT64_MAX : tickle->probes->due_ms;
 }
 
 /* --- When the addresses come and go. --- */
@@ -409,6 +607,7 @@ static void begin_parting(struct tickle *tickle)
         .epoch = tickle->epoch,
         .holder = raft_id(tickle->daemon->self_address),
         .is_settled = tickle->rounds.are_over,
+        .is_partial = time_since(clock_boot_ms(), tickle->turn_ms) >= STANDSTILL_MS,
     };
 
     tickle->parting_epoch = tickle->epoch;
@@ -453,13 +652,20 @@ static void follow_addresses(struct tickle *tickle, uint64_t now_ms)
     struct ha_health health;
     uint64_t epoch;
 
+    if (ha_cluster(ha)->phase == CLUSTER_REVOKED &&
+        ha_cluster(ha)->last.epoch > tickle->revoked_epoch) {
+        tickle->revoked_epoch = ha_cluster(ha)->last.epoch;
+        note_loss(tickle, tickle->revoked_epoch);
+    }
     ha_health(ha, now_ms, &health);
     epoch = health.primary && tickle->doors.count > 0 && tickle->daemon->conf.conf.vip_tickle
                 ? ha_cluster(ha)->epoch
                 : 0;
     if (epoch != 0 && epoch != tickle->epoch) {
-        tickle->rounds =
-            (struct rounds){.end_ms = now_ms + cluster_ttl_max(ha_cluster(ha)) + ANNOUNCEMENT_MS};
+        tickle->rounds = (struct rounds){
+            .began_ms = now_ms,
+            .end_ms = now_ms + cluster_ttl_max(ha_cluster(ha)) + ANNOUNCEMENT_MS,
+        };
         tickle->look_ms = 0;
     }
     if (epoch != 0) {
@@ -500,19 +706,26 @@ void tickle_keep(struct daemon *daemon)
         return;
     }
     follow_addresses(tickle, now_ms);
+    tickle->turn_ms = now_ms;
     tell_members(tickle, now_ms);
+    if (tickle->probes != NULL && tickle->epoch == 0 && !tickle->is_working &&
+        (!daemon->conf.conf.vip_tickle || serves_elsewhere(daemon))) {
+        free(tickle->probes);
+        tickle->probes = NULL;
+    }
     if (tickle->epoch == 0 || tickle->is_working) {
         return;
     }
-    if (!tickle->rounds.are_over && now_ms >= tickle->rounds.due_ms) {
+    if (now_ms >= find_due_ms(tickle) && tickle->rounds.are_over) {
+        send_probes(tickle, now_ms);
+    } else if (now_ms >= find_due_ms(tickle)) {
         send_batch(tickle, now_ms);
     }
     if (!tickle->is_working && now_ms + EARLY_MS >= tickle->look_ms) {
         look(tickle, now_ms);
     }
     if (!tickle->is_working) {
-        due_ms =
-            u64_min(tickle->look_ms, tickle->rounds.are_over ? UINT64_MAX : tickle->rounds.due_ms);
+        due_ms = u64_min(tickle->look_ms, find_due_ms(tickle));
         rc = uv_timer_start(&tickle->timer, on_timer, u64_max(time_since(due_ms, now_ms), 1), 0);
         ASSERT(rc == 0);
     }

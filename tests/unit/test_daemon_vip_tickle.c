@@ -41,6 +41,19 @@ static void test_a_report_has_the_same_bytes_in_whichever_order_the_sessions_com
     }
 }
 
+static void test_a_report_says_whether_sessions_may_be_missing(void **state)
+{
+    struct tickle_head head = {.epoch = 7, .is_partial = true};
+    struct tickle_head read;
+
+    (void)state;
+    assert_true(tickle_decode(bytes, tickle_encode(&head, sessions, bytes), &read));
+    assert_int_equal(bytes[1], 2);
+    assert_true(read.is_partial && !read.is_settled);
+    assert_true(tickle_decode(bytes, encode(0), &read));
+    assert_false(read.is_partial);
+}
+
 static void test_batches_give_each_session_once(void **state)
 {
     struct tickle_session batch[7];
@@ -153,6 +166,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_report_has_the_same_bytes_in_whichever_order_the_sessions_come),
+        cmocka_unit_test(test_a_report_says_whether_sessions_may_be_missing),
         cmocka_unit_test(test_batches_give_each_session_once),
         cmocka_unit_test(test_a_full_report_says_how_many_sessions_had_room),
         cmocka_unit_test(test_a_report_that_is_cut_or_of_another_kind_is_refused),

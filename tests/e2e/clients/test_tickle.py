@@ -25,6 +25,7 @@ from router import VIP6, add_ipv6, put_behind_router, run
 
 VIP = "10.77.0.50"
 POOLER_PORT = 6432
+TCP_REPAIR = 19  # Such a socket is closed without a packet.
 EACH = 8  # More than `ufw limit` allows.
 
 
@@ -126,6 +127,65 @@ def checked(lab: Lab) -> list[str]:
     return lines
 
 
+def test_a_thaw_on_the_same_node_ends_no_session(lab: Lab) -> None:
+    """This test comes first, because the probes after a power cut would count as segments."""
+    primary, replicas = lab.wait_for_primary(), lab.replicas()
+    with waiting(lab, plain=("client", VIP), ipv6=("client", VIP6)) as ways:
+        wait_until_reported(lab, 2 * EACH)
+        wait_for_the_last_round(lab)
+        run(lab, "client", "iptables -w -A INPUT -p tcp --tcp-flags SYN,ACK SYN,ACK -s " + VIP)
+        lab.net.cut(*replicas)
+        for name in replicas:
+            lab.net.cut(primary, name)
+        lab.wait_for(lambda: VIP not in run(lab, primary, "ip addr"), "the suspension")
+        run(lab, primary, "iptables -w -F")
+        lab.wait_for(lambda: VIP in run(lab, primary, "ip addr"), "the thaw")
+        lab.wait_while(lambda: " -c 0 0" in run(lab, "client", "iptables -w -v -S INPUT 1"), 2,
+                       "no segment")
+        assert [count_hanging(sessions) for sessions in ways.values()] == [EACH, EACH]
+
+
+def test_probes_end_the_sessions_that_no_report_has(lab: Lab) -> None:
+    """A plain socket stands at the port of PgBouncer. Sessions that it drops without a word are
+    missing from the reports, like those that begin just before a power cut."""
+    def connect(port: int) -> socket.socket:
+        with lab.net.inside("strict"):
+            client = stack.enter_context(socket.socket())
+        client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        client.bind(("", port))
+        client.connect((VIP, POOLER_PORT))
+        return client
+
+    def open_door(name: str) -> socket.socket:
+        with lab.net.inside(name):
+            return stack.enter_context(socket.create_server(("", POOLER_PORT)))
+
+    def count_new_connections() -> int:
+        return int(re.findall(r"--ctstate NEW -c (\d+) ", run(lab, new, "iptables -w -v -S INPUT"))[0])
+
+    for host in ("strict", *lab.replicas()):
+        drop_invalid(lab, host)
+    for name in lab.replicas():  # What `ufw limit` counts.
+        run(lab, name, f"iptables -w -A INPUT -p tcp --dport {POOLER_PORT} -m conntrack --ctstate NEW")
+    with contextlib.ExitStack() as stack:
+        door = open_door(lab.wait_for_primary())
+        near, far = connect(49500), connect(32770)
+        for _ in (near, far):
+            with door.accept()[0] as server:
+                server.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+        wait_until_reported(lab, 0)
+        known = connect(50000)
+        wait_until_reported(lab, 1)
+        new = cut_power(lab)
+        lab.wait_for(lambda: count_hanging([known, near, far]) == 0, "the end of all three")
+        assert count_new_connections() == 0
+        # The entry that a probe has left lets no login pass the firewall's rules.
+        open_door(new)
+        connect(32770)
+        assert count_new_connections() == 1
+    assert tickle(lab, new)["state"] == "on"
+
+
 def test_a_power_cut_ends_the_sessions_of_all_kinds_of_clients(lab: Lab) -> None:
     drop_invalid(lab, "strict")
     with waiting(lab, plain=("client", VIP), ipv6=("client", VIP6), nat=("behind", VIP),
@@ -172,34 +232,19 @@ def test_after_a_cut_link_a_daemon_that_was_restarted_ends_the_sessions(lab: Lab
         assert_all_fail(lab, ways)
 
 
-def test_a_thaw_on_the_same_node_ends_no_session(lab: Lab) -> None:
-    primary, replicas = lab.wait_for_primary(), lab.replicas()
-    with waiting(lab, plain=("client", VIP), ipv6=("client", VIP6)) as ways:
-        wait_until_reported(lab, 2 * EACH)
-        wait_for_the_last_round(lab)
-        run(lab, "client", "iptables -w -A INPUT -p tcp --tcp-flags SYN,ACK SYN,ACK -s " + VIP)
-        lab.net.cut(*replicas)
-        for name in replicas:
-            lab.net.cut(primary, name)
-        lab.wait_for(lambda: VIP not in run(lab, primary, "ip addr"), "the suspension")
-        run(lab, primary, "iptables -w -F")
-        lab.wait_for(lambda: VIP in run(lab, primary, "ip addr"), "the thaw")
-        lab.wait_while(lambda: " -c 0 0" in run(lab, "client", "iptables -w -v -S INPUT 1"), 2,
-                       "no segment")
-        assert [count_hanging(sessions) for sessions in ways.values()] == [EACH, EACH]
-
-
 @pytest.mark.long
 def test_a_switchover_ends_the_old_sessions_and_none_of_the_new_ones(lab: Lab) -> None:
     with waiting(lab, plain=("client", VIP)) as ways:
         wait_until_reported(lab, EACH)
         old, new = lab.wait_for_primary(), lab.replicas()[0]
+        logged = len(lab.nodes[new].log.read_text())
         lab.ctl("switchover", "--leader", old, "--candidate", new, "--force")
         assert_all_fail(lab, ways)
     with waiting(lab, plain=("client", VIP), ipv6=("client", VIP6)) as ways:
         wait_until_reported(lab, 2 * EACH)
         wait_for_the_last_round(lab)
         assert [count_hanging(sessions) for sessions in ways.values()] == [EACH, EACH]
+    assert "vip: probing" not in lab.nodes[new].log.read_text()[logged:]
 
 
 @pytest.mark.long
