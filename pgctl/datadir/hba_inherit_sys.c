@@ -7,8 +7,8 @@
 #include "base/hosts_sys.h"
 #include "base/log.h"
 #include "conf/hba.h"
-#include "pgctl/datadir/hba_overlap.h"
 #include "pgctl/format/quote.h"
+#include "pgfiles/hba_overlap.h"
 
 /* --- The logins that the nodes need. --- */
 

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 #include "conf/hba_file.h"
-#include "pgctl/datadir/hba_overlap.h"
+#include "pgfiles/hba_overlap.h"
 
 #define LINE_BYTES 8192
 

@@ -6,8 +6,8 @@
 #include "base/assert.h"
 #include "conf/hba.h"
 #include "conf/hba_file.h"
-#include "pgctl/datadir/hba_overlap.h"
 #include "pgctl/format/settings.h"
+#include "pgfiles/hba_overlap.h"
 
 #define NOWHERE         SIZE_MAX
 #define SAFE_LINE_BYTES 255 /* Each version of PostgreSQL can read a word of this length. */

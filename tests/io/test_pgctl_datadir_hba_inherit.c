@@ -6,7 +6,7 @@
 #include "base/file_sys.h"
 #include "base/log.h"
 #include "pgctl/datadir/files_conf_sys.h"
-#include "pgctl/datadir/hba_overlap.h"
+#include "pgfiles/hba_overlap.h"
 #include "tests/lib/settings.h"
 
 #define TEXT_SIZE 8192

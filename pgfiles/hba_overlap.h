@@ -1,8 +1,8 @@
 /*
- * pgctl/datadir/hba_overlap.h - the logins that two lines of pg_hba.conf share. Pure.
+ * pgfiles/hba_overlap.h - the logins that two lines of pg_hba.conf share. Pure.
  */
-#ifndef PGBATON_PGCTL_DATADIR_HBA_OVERLAP_H
-#define PGBATON_PGCTL_DATADIR_HBA_OVERLAP_H
+#ifndef PGBATON_PGFILES_HBA_OVERLAP_H
+#define PGBATON_PGFILES_HBA_OVERLAP_H
 
 #include "base/text.h"
 #include "pgfiles/hba_rule.h"

@@ -1,4 +1,4 @@
-#include "pgctl/datadir/hba_overlap.h"
+#include "pgfiles/hba_overlap.h"
 
 #include <string.h>
 
