@@ -11,8 +11,9 @@
 
 /* clang-format off */
 #define DEFER_ABOUT \
-    "--defer waits for a concurrent index build of any age on the primary. Other work, such as a " \
-    "migration, counts only after it has run for a minute, so a younger one is ended."
+    "--defer waits for a concurrent index build of any age on the primary, and for a transaction " \
+    "that is 5 s old and holds an exclusive lock on a table, as ALTER TABLE does. Other work " \
+    "counts only after it has run for a minute, and is terminated if it is younger."
 
 static const struct help {
     const char *command;
@@ -118,7 +119,8 @@ static const struct help {
      "an application. With several hosts an outage of the network of 3 s ends the sessions, and a "
      "query that is sent to a lost node still waits as long as net.ipv4.tcp_retries2 says."},
     {"query",
-     "Runs SQL on the primary, or on another member, without your having to know its address.",
+     "Runs SQL on the primary, or on another member, without your having to know its address. "
+     "With sudo on a node, it logs in as the superuser unless you specify another login.",
      {"query --role replica --command 'SELECT pg_last_wal_replay_lsn()'"},
      "It does not ask before it runs the statements, and they can change or delete data."},
     {"version",
@@ -250,10 +252,14 @@ static const struct help {
      {"invite-cluster b b1=10.2.0.1 b2=10.2.0.2 b3=10.2.0.3"},
      "That site gets the passwords of PostgreSQL and the secret of the certificate authority."},
     {"admit",
-     "Copies each line of pg_hba for clients with samenet, for the networks that you name. A "
-     "standby cluster or a restored one needs that if it is not in the network of its clients.",
-     {"admit 10.1.0.0/24"},
-     "Each machine in those networks may then log in as the neighbours of the nodes do."},
+     "Adds a rule to pg_hba on all nodes, in the position where it takes effect, or removes one. "
+     "NET is a network such as 10.1.0.0/24, or samenet for the networks of the nodes. Without "
+     "options, NET gets a copy of each client rule for samenet. With --reject and a role or a "
+     "database, omit NET to reject all addresses.",
+     {"admit 10.1.0.0/24", "admit --role app --database shop 10.1.0.0/24",
+      "admit --reject --role intern"},
+     "Every machine in an allowed network can try to log in. Existing sessions stay connected "
+     "after --reject and --remove. A change that would lock out a member is refused."},
     {"demote-cluster",
      "Turns this cluster into a standby cluster, which replicates from another cluster or from "
      "its WAL archive. Use it to move the primary to that cluster, or when a lost cluster is back.",

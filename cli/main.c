@@ -53,6 +53,7 @@ static const struct command_row {
     {OPERATE, "reload", cmd_reload, "reload the settings of members"},
     {OPERATE, "show-config", cmd_show_config, "print the cluster's configuration"},
     {OPERATE, "edit-config", cmd_edit_config, "change the cluster's configuration"},
+    {OPERATE, "admit", cmd_admit, "allow or reject clients (edits the pg_hba rules)"},
     {OPERATE, "settings", cmd_settings, "change the settings file of this node"},
     {OPERATE, "secrets", cmd_secrets, "rotate the cluster's passwords, or repair them"},
     {OPERATE, "pause", cmd_pause, "switch automatic failover off"},
@@ -82,7 +83,6 @@ static const struct command_row {
     {SET_UP, "remove", cmd_remove, "delete the state of a stopped cluster on this node"},
 
     {STANDBY, "invite-cluster", cmd_invite_cluster, "let a second site become a standby cluster"},
-    {STANDBY, "admit", cmd_admit, "let clients of another network in, as samenet does"},
     {STANDBY, "promote-cluster", cmd_promote_cluster,
      "give a standby cluster a primary of its own"},
     {STANDBY, "demote-cluster", cmd_demote_cluster,

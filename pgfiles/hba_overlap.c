@@ -138,3 +138,60 @@ enum hba_overlap hba_rule_narrow(
     text_addf(out, " %s", own.method.text);
     return overlap;
 }
+
+/* --- Two rules as a whole. --- */
+
+/* PostgreSQL compares a client only with the networks of its own family. */
+static bool differ_in_family(const struct hba_address *a, const struct hba_address *b)
+{
+    return a->origin == HBA_ORIGIN_NETWORK && b->origin == HBA_ORIGIN_NETWORK &&
+           a->network.is_v4 != b->network.is_v4;
+}
+
+enum hba_overlap hba_rules_overlap(const struct hba_rule *a, const struct hba_rule *b)
+{
+    char unused[1];
+    struct text out;
+
+    text_init(&out, unused, sizeof unused);
+    return differ_in_family(&a->address, &b->address) ? HBA_APART : hba_rule_narrow(a, b, &out);
+}
+
+static bool covers_address(const struct hba_address *outer, const struct hba_address *inner)
+{
+    if (outer->origin == HBA_ORIGIN_NETWORK && inner->origin == HBA_ORIGIN_NETWORK) {
+        return !differ_in_family(outer, inner) && lies_in(&inner->network, &outer->network);
+    }
+    return outer->origin == HBA_ORIGIN_ALL ||
+           (outer->origin == inner->origin && hba_words_equal(outer->span, inner->span));
+}
+
+/* A word is covered if narrowing leaves it as it is. */
+static bool covers_words(struct hba_span outer, struct hba_span inner, item_narrower *narrow)
+{
+    for (struct hba_span item = hba_take_word(&inner); item.length > 0;
+         item = hba_take_word(&inner)) {
+        struct hba_span rest = outer;
+        bool is_covered = false;
+
+        for (struct hba_span other = hba_take_word(&rest); other.length > 0 && !is_covered;
+             other = hba_take_word(&rest)) {
+            struct hba_span shared = item;
+
+            is_covered = narrow(&shared, other) == HBA_SHARED && shared.text == item.text;
+        }
+        if (!is_covered) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool hba_rule_covers(const struct hba_rule *outer, const struct hba_rule *inner)
+{
+    return (outer->type == inner->type ||
+            (outer->type == HBA_TYPE_HOST && hba_rule_is_for_tcp(inner))) &&
+           covers_address(&outer->address, &inner->address) &&
+           covers_words(outer->databases, inner->databases, narrow_database) &&
+           covers_words(outer->users, inner->users, narrow_user);
+}

@@ -22,4 +22,10 @@ enum hba_overlap {
 enum hba_overlap hba_rule_narrow(
     const struct hba_rule *rule, const struct hba_rule *scope, struct text *out);
 
+/* Whether two whole rules have a login in common. */
+enum hba_overlap hba_rules_overlap(const struct hba_rule *a, const struct hba_rule *b);
+
+/* True if each login that fits `inner` surely fits `outer`. Both must be whole. */
+bool hba_rule_covers(const struct hba_rule *outer, const struct hba_rule *inner);
+
 #endif

@@ -1,29 +1,137 @@
 /*
- * The command admit: gives other networks the lines of pg_hba that `samenet` has.
+ * The command admit: adds a rule to the cluster's pg_hba, or removes one.
  */
 #include <stdio.h>
 
 #include "base/name.h"
 #include "cli/cmd.h"
+#include "cli/cmd/admit_members_sys.h"
 #include "cli/edit.h"
 #include "cli/kit/cluster.h"
-#include "cli/kit/node_sys.h"
 #include "cli/kit/samenet_sys.h"
+#include "cli/output/visible.h"
 #include "cli/prompt_sys.h"
 #include "conf/hba.h"
 #include "conf/limits.h"
 #include "conf/tree_json.h"
 
-#define KEY "postgresql.pg_hba"
+#define KEY       "postgresql.pg_hba"
+#define NOTES_MAX 10
 
 struct admission {
-    struct this_node node; /* Its settings file may have a pg_hba that wins. */
-    struct node *networks;
-    struct node *config;
-    char etag[CLIENT_ETAG_SIZE];
+    const char *role; /* These two as they were typed; NULL: all. */
+    const char *database;
+    bool rejects;
+    bool removes;
     bool checks;
     bool force;
+
+    struct admit_logins logins; /* Without the address. */
+    struct node *addresses;
+    struct this_node node; /* Its settings file may have a pg_hba that wins. */
+    struct node *cluster;
+    struct node *config;
+    char etag[CLIENT_ETAG_SIZE];
+    struct admit_rules rules;
 };
+
+static bool is_for_all(const struct admission *job)
+{
+    return job->role == NULL && job->database == NULL;
+}
+
+static bool copies_samenet(const struct admission *job)
+{
+    return is_for_all(job) && !job->rejects && !job->removes;
+}
+
+/* --- What the user has typed --- */
+
+/* No typing mistake may open the database to all addresses. */
+static enum status read_address(
+    struct tree *tree, struct admission *job, const char *typed, struct err *err)
+{
+    struct node *unused;
+
+    if (text_equal_nocase(typed, "all") && (job->rejects || job->removes)) {
+        typed = "all";
+    } else if (text_equal_nocase(typed, "samenet") && !copies_samenet(job)) {
+        typed = "samenet";
+    } else if (samenet_read_networks(tree, &typed, 1, &unused, err) != STATUS_OK) {
+        return err->status;
+    }
+    tree_append(job->addresses, tree_string(tree, typed));
+    return STATUS_OK;
+}
+
+static enum status read_request(
+    struct tree *tree, struct admission *job, const struct ctl_call *call, struct err *err)
+{
+    enum status status = admit_spell_name(tree, "--role", job->role, &job->logins.role, err);
+
+    if (status == STATUS_OK) {
+        status = admit_spell_name(tree, "--database", job->database, &job->logins.database, err);
+    }
+    job->addresses = tree_list(tree);
+    for (int i = 0; i < call->count && status == STATUS_OK; i++) {
+        status = read_address(tree, job, call->words[i], err);
+    }
+    return status == STATUS_OK && call->count == 0 ? read_address(tree, job, "all", err) : status;
+}
+
+/* --- The new list --- */
+
+static enum status change_one(struct admission *job, struct admit_logins logins, struct err *err)
+{
+    if (job->removes) {
+        return admit_remove(
+            &job->rules, logins,
+            job->rejects      ? ADMIT_REMOVE_REJECT
+            : is_for_all(job) ? ADMIT_REMOVE_COPIES
+                              : ADMIT_REMOVE_ALLOW,
+            err);
+    }
+    if (job->rejects) {
+        admit_reject(&job->rules, logins);
+        return STATUS_OK;
+    }
+    return admit_allow(&job->rules, logins, err);
+}
+
+static enum status change_rules(struct tree *tree, struct admission *job, struct err *err)
+{
+    const struct node *old = hba_lines(&job->node.postgresql);
+    const struct admit_members members = {&job->node, job->cluster, job->config};
+    struct admit_logins logins = job->logins;
+
+    if (copies_samenet(job) && !samenet_is_used(old)) {
+        return ERR(
+            err, REFUSED,
+            KEY " has no line for clients with samenet that could be copied. Specify --role or "
+                "--database, where `all` stands for any");
+    }
+    if (old == NULL) {
+        return ERR(
+            err, REFUSED,
+            "the configuration has no " KEY ", so each node keeps its own pg_hba.conf. Edit those "
+            "files, or first put all of their rules there with `" CTL_NAME " edit-config`");
+    }
+    job->rules = (struct admit_rules){
+        .tree = tree,
+        .samenet = hba_order_find_samenet(tree, job->cluster),
+        .order = hba_order_read(tree, old),
+    };
+    if (copies_samenet(job)) {
+        return admit_like_samenet(&job->rules, job->addresses, err);
+    }
+    for (const struct node *at = job->addresses->first; at != NULL; at = at->next) {
+        logins.address = at->text;
+        if (change_one(job, logins, err) != STATUS_OK) {
+            return err->status;
+        }
+    }
+    return admit_spare_members(&job->rules, job->removes, &members, err);
+}
 
 /* The nodes would refuse it too, but only after the user has seen and confirmed all lines. */
 static bool fits(struct tree *tree, const struct node *config, const struct node *patch)
@@ -45,53 +153,154 @@ static bool fits(struct tree *tree, const struct node *config, const struct node
 
 static int refuse_size(const struct admission *job)
 {
+    if (!copies_samenet(job)) {
+        return ctl_error(
+            "the configuration would exceed its limit of %u bytes. Remove or combine rules with "
+            "`" CTL_NAME " edit-config`",
+            (unsigned)LIMITS_CONFIG_BYTES);
+    }
     return ctl_error(
         "each line with samenet needs a copy for each of the %u networks, and then the "
         "configuration would have more than its %u bytes. Give fewer and wider networks, or write "
         "fewer lines with `" CTL_NAME " edit-config`",
-        (unsigned)job->networks->count, (unsigned)LIMITS_CONFIG_BYTES);
+        (unsigned)job->addresses->count, (unsigned)LIMITS_CONFIG_BYTES);
 }
 
-static int admit(struct ctl *ctl, const struct admission *job)
+/* --- What the user sees --- */
+
+/* Whether `other` works against the wish of the user for some logins of a changed rule. */
+static bool is_contrary(const struct admission *job, const struct hba_entry *other)
 {
-    const struct node *old = hba_lines(&job->node.postgresql);
-    const bool is_local = tree_get(job->node.file.conf.root, KEY) != NULL ||
-                          job->node.postgresql.pg_hba_primary != NULL;
-    struct node *added = tree_list(&ctl->tree);
+    const struct admit_rules *rules = &job->rules;
+
+    if (hba_rule_rejects(&other->rule) != (job->rejects == job->removes)) {
+        return false;
+    }
+    for (size_t i = 0; i < rules->changed.count; i++) {
+        const struct hba_entry *changed = &rules->changed.entries[i];
+
+        if (hba_rule_rejects(&changed->rule) == job->rejects &&
+            hba_order_may_overlap(other, changed, rules->samenet) &&
+            (job->removes || !hba_order_covers(other, changed, rules->samenet))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_contrary(const struct admission *job, struct text *out)
+{
+    const struct hba_order *order = &job->rules.order;
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < order->count && count <= NOTES_MAX; i++) {
+        if (!is_contrary(job, &order->entries[i])) {
+            continue;
+        }
+        if (count++ == 0) {
+            text_addf(
+                out, "These rules stay, and can still %s some of the same logins:\n",
+                job->rejects == job->removes ? "reject" : "allow");
+        }
+        text_add(out, "    ");
+        visible_add(out, count > NOTES_MAX ? "..." : order->entries[i].text);
+        text_add(out, "\n");
+    }
+}
+
+static int show(struct ctl *ctl, const struct admission *job, const struct node *patch)
+{
+    (void)printf(
+        job->removes   ? "These rules will be removed from pg_hba:\n"
+        : job->rejects ? "These rules will be put at the top of pg_hba:\n"
+                       : "These rules will be added to pg_hba:\n");
+    for (size_t i = 0; i < job->rules.changed.count; i++) {
+        text_add(&ctl->text, "    ");
+        visible_add_lines(&ctl->text, job->rules.changed.entries[i].text);
+        text_add(&ctl->text, "\n");
+        if (ctl_print(ctl) != CTL_OK) {
+            return CTL_FAILED;
+        }
+    }
+    if (job->rejects && !job->removes) {
+        hba_order_tell(&ctl->tree, job->cluster, job->config, patch, &ctl->text);
+    } else {
+        add_contrary(job, &ctl->text);
+    }
+    return ctl_print(ctl);
+}
+
+/* --- The change --- */
+
+static bool is_local(const struct admission *job)
+{
+    return tree_get(job->node.file.conf.root, KEY) != NULL ||
+           job->node.postgresql.pg_hba_primary != NULL;
+}
+
+/* A client that is to be kept out must not get in at a replica. */
+static int check_other_lists(const struct admission *job)
+{
+    const struct conf_postgresql *postgresql = &job->node.postgresql;
+    const char *key =
+        postgresql->pg_hba_replica != NULL ? "pg_hba_replica" : "pg_hba_standby_leader";
+
+    if (postgresql->pg_hba_replica == NULL && postgresql->pg_hba_standby_leader == NULL) {
+        return CTL_OK;
+    }
+    if (job->rejects != job->removes) {
+        return ctl_error(
+            "nodes that use %s would still allow these logins, so nothing was changed. Edit both "
+            "lists with `" CTL_NAME " edit-config`",
+            key);
+    }
+    (void)printf("Warning: this does not change the nodes that use %s.\n", key);
+    return CTL_OK;
+}
+
+static int admit(struct ctl *ctl, struct admission *job)
+{
     struct node *patch = tree_map(&ctl->tree);
     struct err err;
 
-    if (!samenet_is_used(old)) {
-        return ctl_error(
-            KEY " has no line for clients with samenet that could be copied; write your own lines "
-                "with `" CTL_NAME " edit-config`");
+    if (change_rules(&ctl->tree, job, &err) != STATUS_OK) {
+        return tree_full(&ctl->tree) ? refuse_size(job) : ctl_fail(&err);
     }
-    tree_put_path(&ctl->tree, patch, KEY, samenet_admit(&ctl->tree, old, job->networks, added));
+    tree_put_path(&ctl->tree, patch, KEY, hba_order_write(&ctl->tree, &job->rules.order));
     if (tree_full(&ctl->tree) ||
-        (!is_local && added->count > 0 && !fits(&ctl->tree, job->config, patch))) {
+        (!is_local(job) && job->rules.changed.count > 0 && !fits(&ctl->tree, job->config, patch))) {
         return refuse_size(job);
     }
-    if (added->count == 0) {
-        (void)printf("pg_hba has these lines already.\n");
+    if (job->rules.changed.count == 0) {
+        (void)printf("pg_hba already has these rules.\n");
         return CTL_OK;
     }
-    (void)printf("Each of these lines goes below the same line with samenet:\n");
-    samenet_print(added);
-    if (is_local) {
+    if (show(ctl, job, patch) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (is_local(job)) {
         return ctl_error(
             "pg_hba comes from the settings files, or from pg_hba_primary, so nothing was changed. "
-            "Put the lines there for each node, and reload. With Ansible, use pgbaton_pg_hba");
+            "Make this change there on each node, and reload. With Ansible, use pgbaton_pg_hba");
+    }
+    if (check_other_lists(job) != CTL_OK) {
+        return CTL_FAILED;
     }
     if (job->checks) {
         return CTL_OK;
     }
-    if (!job->force && !prompt_confirm("Add them to pg_hba?")) {
+    if (!job->force &&
+        !prompt_confirm(job->removes ? "Remove them from pg_hba?" : "Add them to pg_hba?")) {
         return CTL_FAILED;
     }
     if (cluster_patch(ctl, patch, job->etag, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    (void)printf("Success: the configuration has them, and the nodes reload it.\n");
+    (void)printf(
+        "Success: the configuration is changed, and the nodes reload it.\n%s",
+        job->rejects == job->removes ? ""
+                                     : "Existing sessions stay connected. To disconnect them, use "
+                                       "pg_terminate_backend().\n");
     return CTL_OK;
 }
 
@@ -99,21 +308,23 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
 {
     static struct admission job;
     const struct options_spec specs[] = {
-        OPTION_FLAG("check", 0, &job.checks, "only show the lines"),
-        OPTION_FLAG("force", 0, &job.force, "do not ask"),
+        OPTION_VALUE("role", 0, &job.role, "ROLE", "only for this database role"),
+        OPTION_VALUE(
+            "database", 0, &job.database, "NAME", "only for this database, or for replication"),
+        OPTION_FLAG("reject", 0, &job.rejects, "reject these logins"),
+        OPTION_FLAG("remove", 0, &job.removes, "remove the rule that the other options describe"),
+        OPTION_FLAG("check", 0, &job.checks, "only show the rules"),
+        OPTION_FLAG("force", 0, &job.force, "do not ask for confirmation"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
-    struct node *cluster = NULL;
     struct err err;
 
-    if (!call.ok || call.count == 0) {
+    if (!call.ok || (call.count == 0 && (!job.rejects || is_for_all(&job)))) {
         return ctl_call_usage(&call, "admit [OPTION]... NET...");
     }
-    if (samenet_read_networks(
-            &ctl->tree, (const char *const *)call.words, (size_t)call.count, &job.networks, &err) !=
-            STATUS_OK ||
+    if (read_request(&ctl->tree, &job, &call, &err) != STATUS_OK ||
         this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||
-        ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK ||
+        ctl_cluster(ctl, NULL, &job.cluster, &err) != STATUS_OK ||
         ctl_get(ctl, "/config", &job.config, job.etag, &err) != STATUS_OK ||
         cluster_check_free(job.config, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -121,7 +332,7 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
     if (job.node.file.conf.witness) {
         return ctl_error("this node is a witness; run the command on one with a PostgreSQL");
     }
-    edit_tell_edited_hba(cluster, &ctl->text);
+    edit_tell_edited_hba(job.cluster, &ctl->text);
     if (ctl_print(ctl) != CTL_OK) {
         return CTL_FAILED;
     }

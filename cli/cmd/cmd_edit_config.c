@@ -14,6 +14,7 @@
 #include "cli/cmd/take_setting.h"
 #include "cli/edit.h"
 #include "cli/editor_sys.h"
+#include "cli/hba_order_sys.h"
 #include "cli/kit/cluster.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
@@ -32,6 +33,7 @@
 #define DIFFERENCE_BYTES (3 * YAML_BYTES) /* Both texts, and a mark before each line. */
 #define WRONG_SIZE       4096
 #define TTL_LEAST_MS     1000 /* The cluster refuses less. */
+#define PARAMETERS       "postgresql.parameters."
 #define TRIES_MAX        5
 #define COMMENT          "#!" /* What our own comments in an edited text begin with. */
 
@@ -45,6 +47,23 @@ struct change {
     const char *replace;
     struct node *wanted; /* The whole configuration; NULL: the others say what is wanted. */
 };
+
+/* A parameter is one text. YAML counts only if it has removed quotes or changed nothing, so that
+ * neither "%m [%p] " nor "a #b" loses a character. A list stays one, and is refused with advice. */
+static struct node *read_parameter(struct tree *tree, const char *typed)
+{
+    const char *first = &typed[strspn(typed, " ")];
+    struct node *value = NULL;
+    struct err no_yaml;
+
+    if (tree_yaml_parse(tree, typed, strlen(typed), NULL, &value, &no_yaml) == STATUS_OK &&
+        value->kind != NODE_MAP &&
+        (value->kind != NODE_STRING || *first == '"' || *first == '\'' ||
+         text_equal(value->text, first))) {
+        return value;
+    }
+    return tree_string(tree, typed);
+}
 
 /* "a.b.c=VALUE" or, behind `prefix`, "work_mem=VALUE"; VALUE is YAML. */
 static int apply_setting(
@@ -65,6 +84,8 @@ static int apply_setting(
     /* A document without a value would be taken for an empty map. */
     if (tree_plain_kind(equals + 1) == NODE_NULL) {
         value = tree_scalar(&ctl->tree, NODE_NULL, "");
+    } else if (text_starts_with(path, PARAMETERS)) {
+        value = read_parameter(&ctl->tree, equals + 1);
     } else if (
         tree_yaml_parse(&ctl->tree, equals + 1, strlen(equals + 1), NULL, &value, &err) !=
         STATUS_OK) {
@@ -84,7 +105,7 @@ static int apply_settings(struct ctl *ctl, const struct change *change, struct n
         status = apply_setting(ctl, config, "", change->settings.values[i]);
     }
     for (size_t i = 0; status == CTL_OK && i < change->parameters.count; i++) {
-        status = apply_setting(ctl, config, "postgresql.parameters.", change->parameters.values[i]);
+        status = apply_setting(ctl, config, PARAMETERS, change->parameters.values[i]);
     }
     return status;
 }
@@ -344,6 +365,7 @@ static void tell_effects(
         edit_tell_altered(difference, edited->cluster, &ctl->text);
         edit_tell_edited_hba(edited->cluster, &ctl->text);
     }
+    hba_order_tell(&ctl->tree, edited->cluster, edited->config, wanted, &ctl->text);
     pooling_tell_hba_effects(edited->config, wanted, ctl->settings.postgresql, &ctl->text);
     edit_tell_warnings(&ctl->tree, edited->config, wanted, &ctl->text);
 }
