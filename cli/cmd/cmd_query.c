@@ -1,9 +1,11 @@
 /* Runs SQL on a member of the cluster. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cli/cmd.h"
 #include "cli/editor_sys.h"
+#include "cli/kit/own_cluster_sys.h"
 #include "cli/kit/query_pq.h"
 #include "cli/member.h"
 #include "cli/options_sys.h"
@@ -94,6 +96,60 @@ static enum query_role role_of_server(const struct request *request, const struc
                : QUERY_STANDBY;
 }
 
+/* The user that the caller has named; NULL: none. */
+static const char *named_user(const struct request *request)
+{
+    return request->target.username != NULL ? request->target.username : getenv("PGUSER");
+}
+
+/* True if the caller has left the login open. Few clusters have a role for root. */
+static bool may_use_settings(const struct request *request, const struct query *failed)
+{
+    return request->target.password == NULL && getenv("PGSERVICE") == NULL &&
+           (query_lacks_password(failed) || (geteuid() == 0 && named_user(request) == NULL));
+}
+
+/* The password of the settings goes only to servers that the daemon of this node names too. */
+static bool can_use_superuser(
+    struct ctl *ctl, const struct request *request, struct this_node *node)
+{
+    struct request own = *request;
+    struct node *cluster = NULL;
+    struct err no_node; /* The first failure is the one to report. */
+
+    if (this_node_load(ctl->settings.path, node, &no_node) != STATUS_OK ||
+        own_cluster_ask(ctl, "query", node, &cluster, &no_node) != STATUS_OK) {
+        return false;
+    }
+    find_servers(&own, cluster);
+    return text_equal(own.hosts, request->hosts) && text_equal(own.ports, request->ports) &&
+           (named_user(request) == NULL ||
+            text_equal(named_user(request), node->postgresql.superuser.username));
+}
+
+/* libpq's own login comes first, so that ~/.pgpass and its variables keep their meaning. */
+static enum status log_in(
+    struct ctl *ctl, const struct request *request, struct query **query, struct err *err)
+{
+    struct query_target target = request->target;
+    struct this_node node = {.path = NULL};
+    enum status status = query_open(&target, query, err);
+
+    if (status == STATUS_OK || !may_use_settings(request, *query)) {
+        return status;
+    }
+    if (can_use_superuser(ctl, request, &node)) {
+        target.login = &node.postgresql.superuser;
+        if (target.database == NULL && getenv("PGDATABASE") == NULL) {
+            target.database = node.postgresql.database;
+        }
+        query_close(*query);
+        status = query_open(&target, query, err);
+    }
+    conf_unload(&node.file);
+    return status;
+}
+
 static int connect_to(struct ctl *ctl, struct request *request, struct query **query)
 {
     struct node *cluster = NULL;
@@ -110,9 +166,8 @@ static int connect_to(struct ctl *ctl, struct request *request, struct query **q
         return fail_to_connect(ctl, request, "there is no such PostgreSQL");
     }
     request->target.role = role_of_server(request, cluster);
-    return query_open(&request->target, query, &err) == STATUS_OK
-               ? CTL_OK
-               : fail_to_connect(ctl, request, err.text);
+    return log_in(ctl, request, query, &err) == STATUS_OK ? CTL_OK
+                                                          : fail_to_connect(ctl, request, err.text);
 }
 
 /* A value that is alone in its row keeps its lines, because scripts fetch definitions that way. */

@@ -2,19 +2,22 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistr.h>
 
+#include "base/assert.h"
 #include "base/name.h"
 #include "cli/edit.h"
 #include "cli/kit/await.h"
 #include "cli/kit/node_sys.h"
+#include "cli/kit/own_cluster_sys.h"
 #include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "cli/select.h"
 #include "cli/told_findings.h"
 #include "conf/hba_file.h"
 #include "conf/pgparams.h"
-#include "conf/value.h"
 #include "findings/alter_system.h"
 #include "pgctl/sql/sql_pq.h"
 
@@ -55,30 +58,14 @@ static int parse(struct take *take, const char *word)
     return CTL_OK;
 }
 
-/* Where a daemon is down, anybody may answer in its place. So only the daemon of this node says
- * which server gets the password, and how that server is verified. */
 static enum status trust(
     struct ctl *ctl, const struct node *member, struct this_node *node, struct err *err)
 {
-    const struct conf *conf = &node->file.conf;
-    char address[CONF_ADDRESS_TEXT_SIZE];
-    char base[NODES_URL_SIZE];
     struct node *cluster = NULL;
-    struct node *config = NULL;
     const struct node *known;
-    enum status status;
 
-    value_print_address(&conf->restapi.connect_address, address);
-    if (conf->witness || conf->raft.data_dir == NULL || !this_node_runs(conf->raft.data_dir) ||
-        !nodes_base(address, conf->restapi.certfile != NULL ? "https" : "http", "8008", base)) {
-        return ERR(err, REFUSED, "run --take on a node that has PostgreSQL, and whose daemon runs");
-    }
-    status = ctl_get_at(ctl, base, "/cluster", &cluster, NULL, err);
-    if (status == STATUS_OK) {
-        status = ctl_get_at(ctl, base, "/config", &config, NULL, err);
-    }
-    if (status != STATUS_OK) {
-        return status;
+    if (own_cluster_ask(ctl, "--take", node, &cluster, err) != STATUS_OK) {
+        return err->status;
     }
     known = member_find(cluster, member_field(member, "name"));
     if (member_field(known, "host")[0] == '\0' ||
@@ -88,7 +75,6 @@ static enum status trust(
             err, REFUSED, "this node does not know the server of %s; run --take there",
             member_field(member, "name"));
     }
-    this_node_apply(node, config);
     return STATUS_OK;
 }
 
@@ -135,16 +121,66 @@ static int put(struct ctl *ctl, struct node *config, const char *path, struct no
 
 /* --- pg_hba.conf --- */
 
+/* The server would refuse to send a text that is not in its encoding, so the file comes as hex. */
+static const char *decode_file(struct tree *tree, const char *hex)
+{
+    const size_t length = strlen(hex) / 2;
+    char *bytes = malloc(length + 1);
+    const char *file;
+
+    ASSERT(bytes != NULL);
+    for (size_t i = 0; i < length; i++) {
+        bytes[i] = (char)strtoul((const char[]){hex[2 * i], hex[2 * i + 1], '\0'}, NULL, 16);
+    }
+    file = tree_text_n(tree, bytes, length);
+    free(bytes);
+    return file;
+}
+
+static bool is_utf8(const char *bytes, size_t length)
+{
+    return u8_check((const uint8_t *)bytes, length) == NULL;
+}
+
+/* The configuration is UTF-8. A rule loses a comment in another encoding. */
+static int add_rule(
+    const struct take *take, const char *file, struct hba_file_rule rule, struct node *rules)
+{
+    struct hba_span span = {rule.bytes, rule.length, HBA_MAJOR_UNKNOWN};
+    struct tree *tree = &take->ctl->tree;
+    const char *line;
+
+    span = is_utf8(span.text, span.length) ? span : hba_without_comment(span);
+    if (!is_utf8(span.text, span.length)) {
+        unsigned number = 1;
+
+        for (const char *at = file; at < span.text; at++) {
+            number += *at == '\n';
+        }
+        return ctl_error(
+            "pg_hba.conf of %s, line %u: this rule is not valid UTF-8; save it in that encoding",
+            member_field(take->source, "name"), number);
+    }
+    line = tree_text_n(tree, span.text, span.length);
+    if (line == NULL || rules == NULL) {
+        return ctl_error("out of memory");
+    }
+    tree_append(rules, tree_string(tree, line));
+    return CTL_OK;
+}
+
 static int read_rules(const struct take *take, struct node *config)
 {
     static const char error_query[] =
         "SELECT concat('line ', line_number, ': ', error)"
         " FROM pg_hba_file_rules WHERE error NOT LIKE '%cannot match%'";
-    static const char file_query[] = "SELECT pg_read_file(current_setting('hba_file'))";
+    static const char file_query[] =
+        "SELECT encode(pg_read_binary_file(current_setting('hba_file')), 'hex')";
     const char *name = member_field(take->source, "name");
     struct tree *tree = &take->ctl->tree;
     struct node *rules = tree_list(tree);
     struct hba_file_rule rule;
+    const char *file;
     const char *text;
 
     if (!told_has(take->cluster, take->source, FINDING_HBA_EDITED)) {
@@ -163,13 +199,14 @@ static int read_rules(const struct take *take, struct node *config)
     if (ask(take->ctl, take->source, file_query, &text) != CTL_OK) {
         return CTL_FAILED;
     }
-    while (text != NULL && hba_file_next(&text, &rule)) {
-        const char *line = tree_text_n(tree, rule.bytes, rule.length);
-
-        if (line == NULL || rules == NULL) {
-            return ctl_error("out of memory");
+    file = decode_file(tree, text == NULL ? "" : text);
+    if (file == NULL) {
+        return ctl_error("out of memory");
+    }
+    for (text = file; hba_file_next(&text, &rule);) {
+        if (add_rule(take, file, rule, rules) != CTL_OK) {
+            return CTL_FAILED;
         }
-        tree_append(rules, tree_string(tree, line));
     }
     if (rules != NULL && rules->count == 0) {
         return ctl_error("pg_hba.conf of %s has no rules, and would let nobody in", name);

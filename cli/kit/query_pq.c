@@ -5,6 +5,7 @@
 
 #include "base/name.h"
 #include "base/text.h"
+#include "pgctl/sql/sql_pq.h"
 
 #define CONNECT_SECONDS "5"
 #define WANTS_PASSWORD  "the server wants a password"
@@ -40,20 +41,35 @@ static enum status fail(struct err *err, const char *message)
     return ERR(err, REFUSED, "%s", line);
 }
 
+bool query_lacks_password(const struct query *query)
+{
+    return query != NULL && PQconnectionNeedsPassword(query->conn) != 0;
+}
+
 enum status query_open(const struct query_target *target, struct query **query, struct err *err)
 {
-    const struct sql_setting settings[] = {
-        {"host",                      target->hosts                   },
-        {"port",                      target->ports                   },
-        {"target_session_attrs",      session_attributes(target->role)},
-        {"user",                      target->username                },
-        {"dbname",                    target->database                },
-        {"password",                  target->password                },
-        {"fallback_application_name", CTL_NAME                        },
+    const struct conf_user *login = target->login;
+    struct sql_setting settings[SQL_SETTINGS_MAX] = {
+        {"host",                      target->hosts                                     },
+        {"port",                      target->ports                                     },
+        {"target_session_attrs",      session_attributes(target->role)                  },
+        {"user",                      login != NULL ? login->username : target->username},
+        {"dbname",                    target->database                                  },
+        {"password",                  login != NULL ? login->password : target->password},
+        {"fallback_application_name", CTL_NAME                                          },
     };
-    const enum status status = query_connect(settings, ARRAY_SIZE(settings), query, err);
+    size_t count = 0;
+    enum status status;
 
-    if (status != STATUS_OK && *query != NULL && PQconnectionNeedsPassword((*query)->conn) != 0) {
+    while (settings[count].key != NULL) {
+        count++;
+    }
+    if (login != NULL && sql_pq_has_require_auth()) {
+        count = login_add(settings, count, "require_auth", login_require_auth(login));
+    }
+    count = login != NULL ? login_add_tls(login, settings, count) : count;
+    status = query_connect(settings, count, query, err);
+    if (status != STATUS_OK && query_lacks_password(*query)) {
         return ERR(err, REFUSED, WANTS_PASSWORD ": use --password, or put it into ~/.pgpass");
     }
     return status;

@@ -26,6 +26,7 @@ struct query_target {
     const char *username; /* This and what follows: NULL for the default of libpq. */
     const char *database;
     const char *password;
+    const struct conf_user *login; /* A user of the settings, in place of those two; or NULL. */
 };
 
 struct query;
@@ -34,7 +35,10 @@ struct query;
 MUST_CHECK enum status query_open(
     const struct query_target *target, struct query **query, struct err *err);
 
-/* The same for a command that has no --password, so the caller adds the remedy to an error. */
+/* True if the login has failed because the server wants a password and libpq has none. */
+bool query_lacks_password(const struct query *query);
+
+/* Connects for a command that has no --password, so the caller adds the remedy to an error. */
 MUST_CHECK enum status query_connect(
     const struct sql_setting settings[], size_t count, struct query **query, struct err *err);
 

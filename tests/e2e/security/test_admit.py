@@ -1,0 +1,74 @@
+"""`admit`, `query` and `--take` with real servers."""
+
+import psycopg2
+
+import net
+import unlike
+from lab import dsn
+
+RULES = ["local all all trust", "host all all samenet scram-sha-256",
+         "host replication replicator samenet scram-sha-256"]
+DCS = {"ttl": 10, "postgresql": {"pg_hba": RULES}}
+
+
+def await_answers(lab, role, word):
+    """Nobody knows a password of the role, so "password" means that a rule allows it."""
+    def answer(node):
+        try:
+            lab.connect(f"{dsn(node.address)} user={role} password=wrong").close()
+        except psycopg2.OperationalError as error:
+            return str(error)
+        return "trusted"
+
+    lab.wait_for(lambda: all(word in answer(node) for node in lab.nodes.values()),
+                 f"{word} for {role}")
+
+
+def rules(lab):
+    return lab.rest("n1", "/config")[1]["postgresql"]["pg_hba"]
+
+
+def test_a_reject_and_its_exception_take_effect_on_each_node(lab):
+    def admit(*words, check=True):
+        done = lab.ctl("admit", "--force", *words, on="n1", check=check)
+        lab.wait_until_applied()
+        return done
+
+    client = f"{lab.net.addresses['client']}/32"
+    await_answers(lab, "intern", "password")
+    admit("--reject", "--role", "intern")
+    await_answers(lab, "intern", "rejects")
+    await_answers(lab, "app", "password")
+    admit("--role", "intern", "--database", "postgres", client)
+    await_answers(lab, "intern", "password")
+    admit("--remove", "--role", "intern", "--database", "postgres", client)
+    await_answers(lab, "intern", "rejects")
+    admit("--remove", "--reject", "--role", "intern")
+    await_answers(lab, "intern", "password")
+    assert "lock out a member" in admit("--reject", f"{net.SUBNET}0/24", check=False).stderr
+    assert rules(lab) == RULES
+
+
+def test_query_on_a_node_logs_in_with_the_settings(lab):
+    sql = ("-c", "SELECT current_user, pg_is_in_recovery()")
+    assert "postgres\tFalse" in lab.ctl("query", *sql, on="n1").stdout
+    assert "postgres\tTrue" in lab.ctl("query", "--role", "replica", *sql, on="n1").stdout
+    assert "wants a password" in lab.ctl("query", "-U", "app", *sql, on="n1", check=False).stderr
+
+
+def test_take_reads_a_file_with_comments_in_latin_1(lab):
+    file = lab.nodes["n1"].data / "pg_hba.conf"
+    sound = file.read_bytes()
+
+    def take(lines):
+        file.write_bytes(lines.encode("latin-1") + sound)
+        lab.sql("n1", "SELECT pg_reload_conf()")
+        unlike.wait_for(lab, "hba_edited", "n1")
+        return lab.ctl("edit-config", "--force", "--take", "n1:pg_hba", on="n1", check=False)
+
+    said = take("# Büro\nhost all müller 192.0.2.0/24 reject\n").stderr
+    assert "line 2: this rule is not valid UTF-8" in said and rules(lab) == RULES
+    done = take("# Büro\nhost all a 192.0.2.0/24 reject # Müller\n")
+    assert done.returncode == 0, done
+    assert rules(lab) == ["host all a 192.0.2.0/24 reject", *RULES]
+    lab.patch_config({"postgresql": {"pg_hba": RULES}})
