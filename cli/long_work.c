@@ -4,10 +4,10 @@
 
 #include "base/clock_sys.h"
 #include "base/time.h"
+#include "cli/duration.h"
 #include "cli/kit/await.h"
 #include "cli/member.h"
 #include "cli/output/visible.h"
-#include "conf/value.h"
 
 #define SENTENCE_SIZE    4096
 #define NEW_LOOK_MS      15000 /* The daemon looks every two seconds. */
@@ -16,20 +16,16 @@
 
 bool long_work_parse(struct long_work_defer *defer, const char *scheduled)
 {
-    int64_t limit_ms = 0;
-
+    defer->limit_ms = 0;
     if (defer->typed != NULL && scheduled != NULL) {
         (void)ctl_error("--defer and --scheduled exclude each other, because only this command "
                         "waits, and no daemon does; give one of them");
         return false;
     }
-    if (defer->typed != NULL && (!value_seconds(defer->typed, &limit_ms) || limit_ms < 0)) {
-        (void)ctl_error(
-            "--defer %s: give a number of seconds, or a time with the unit s, min or h, such as 2h",
-            defer->typed);
+    if (defer->typed != NULL && !duration_parse(defer->typed, &defer->limit_ms)) {
+        (void)ctl_error("--defer %s: " DURATION_ADVICE, defer->typed);
         return false;
     }
-    defer->limit_ms = (uint64_t)limit_ms;
     return true;
 }
 

@@ -1,7 +1,9 @@
 #include "cli/options_sys.h"
 
+#include <ctype.h>
 #include <getopt.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/attr.h"
@@ -94,6 +96,20 @@ static void explain_unknown(const char *command, const char *typed)
     }
 }
 
+/* A choice of words, such as "json|yaml", takes them in any case. */
+static void fold_keyword(const struct options_spec *spec, char *value)
+{
+    if (spec->what == NULL || strchr(spec->what, '|') == NULL ||
+        spec->what[strspn(spec->what, "abcdefghijklmnopqrstuvwxyz-|")] != '\0') {
+        return;
+    }
+    for (char *at = value; *at != '\0'; at++) {
+        if (isupper((unsigned char)*at)) {
+            *at = (char)tolower((unsigned char)*at);
+        }
+    }
+}
+
 static bool store(const struct options_spec *spec)
 {
     if (spec->flag != NULL) {
@@ -106,6 +122,7 @@ static bool store(const struct options_spec *spec)
         return false;
     }
     if (spec->value != NULL) {
+        fold_keyword(spec, optarg);
         *spec->value = optarg;
         return true;
     }

@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "cli/act/restart.h"
 #include "cli/act/switchover.h"
+#include "cli/duration.h"
 #include "cli/each.h"
 #include "cli/kit/await.h"
 #include "cli/member.h"
@@ -18,6 +19,7 @@
 #include "cli/schedule.h"
 #include "cli/told_findings.h"
 #include "conf/at_start.h"
+#include "conf/value.h"
 
 #define QUESTION_SIZE 2048
 #define LOOK_MS       1000
@@ -227,6 +229,20 @@ static int prepare(struct restart *restart, const struct node *cluster, struct s
     return status;
 }
 
+/* The API takes only PostgreSQL's units, and refuses what is no duration. */
+static void put_timeout(struct ctl *ctl, struct node *body, const char *typed)
+{
+    char plain[32];
+    int64_t unused;
+    uint64_t ms;
+
+    if (!value_seconds(typed, &unused) && duration_parse(typed, &ms)) {
+        text_print(plain, sizeof plain, "%llums", (unsigned long long)ms);
+        typed = plain;
+    }
+    ctl_put_text(ctl, body, "timeout", typed);
+}
+
 static struct node *make_body(struct ctl *ctl, const struct restart *restart)
 {
     struct node *body = tree_map(&ctl->tree);
@@ -239,7 +255,7 @@ static struct node *make_body(struct ctl *ctl, const struct restart *restart)
         ctl_put_text(ctl, body, "postgres_version", restart->version);
     }
     if (restart->timeout != NULL) {
-        ctl_put_text(ctl, body, "timeout", restart->timeout);
+        put_timeout(ctl, body, restart->timeout);
     }
     if (restart->scheduled_at[0] != '\0') {
         ctl_put_text(ctl, body, "schedule", restart->scheduled_at);

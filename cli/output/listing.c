@@ -40,7 +40,8 @@ static int show_one(struct ctl *ctl, const char *name, const struct listing *vie
         zone_add_now(&ctl->text);
         text_add(&ctl->text, "\n");
     }
-    return show_members(ctl, cluster, view->form, view->extended);
+    return (view->form == ROWS_TOPOLOGY ? show_members : show_list)(
+        ctl, cluster, view->form, view->extended);
 }
 
 static int show_all(struct ctl *ctl, char *const names[], int count, const struct listing *view)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cli/edit.h"
+#include "cli/member.h"
 #include "cli/output/colour_sys.h"
 #include "cli/output/notes.h"
 #include "cli/output/outlook.h"
@@ -95,7 +96,7 @@ static void add_footer(struct ctl *ctl, const struct node *cluster)
     visible_add_lines(&ctl->text, footer == NULL ? "" : footer);
 }
 
-int show_members(struct ctl *ctl, const struct node *cluster, enum rows_form form, bool extended)
+int show_list(struct ctl *ctl, const struct node *cluster, enum rows_form form, bool extended)
 {
     struct node *rows = rows_members(&ctl->tree, cluster, form);
     struct rows_layout layout;
@@ -119,6 +120,22 @@ int show_members(struct ctl *ctl, const struct node *cluster, enum rows_form for
         add_footer(ctl, cluster);
     }
     return status != CTL_OK ? status : ctl_print(ctl);
+}
+
+/* A backup that is running stays, because a stop may cancel it. Trouble comes as a finding. */
+int show_members(struct ctl *ctl, const struct node *cluster, enum rows_form form, bool extended)
+{
+    struct node *brief = tree_copy(&ctl->tree, cluster);
+    struct node *backup = tree_map(&ctl->tree);
+
+    if (tree_full(&ctl->tree)) {
+        return ctl_error("the cluster is too large to be shown");
+    }
+    if (member_flag(tree_child(cluster, "backup"), "running")) {
+        ctl_put_true(ctl, backup, "running");
+    }
+    tree_put(&ctl->tree, brief, "backup", backup);
+    return show_list(ctl, brief, form, extended);
 }
 
 int show_rows(

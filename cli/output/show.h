@@ -15,6 +15,10 @@ MUST_CHECK bool show_form(const char *name, enum rows_form *form);
 MUST_CHECK bool show_watch(struct watch *watch);
 
 /* Prints the members with header and footer. Returns an exit status. */
+MUST_CHECK int show_list(
+    struct ctl *ctl, const struct node *cluster, enum rows_form form, bool extended);
+
+/* The same for all commands but `list`. It leaves out the lines about finished backups. */
 MUST_CHECK int show_members(
     struct ctl *ctl, const struct node *cluster, enum rows_form form, bool extended);
 

@@ -1,21 +1,9 @@
 #include "cli/pitr/ago.h"
 
-#define MINUTE_MS  UINT64_C(60000)
-#define HOUR_MS    (60 * MINUTE_MS)
-#define DAY_MS     (24 * HOUR_MS)
-#define DIGITS_MAX 9
-#define WORD_SIZE  16
+#include "cli/duration.h"
 
-static const struct {
-    const char *names[5];
-    uint64_t ms;
-} units[] = {
-    {{"s", "sec", "secs", "second", "seconds"}, 1000      },
-    {{"m", "min", "mins", "minute", "minutes"}, MINUTE_MS },
-    {{"h", "hr", "hrs", "hour", "hours"},       HOUR_MS   },
-    {{"d", "day", "days"},                      DAY_MS    },
-    {{"w", "week", "weeks"},                    7 * DAY_MS},
-};
+#define DAY_MS    UINT64_C(86400000)
+#define WORD_SIZE 16
 
 static const char *skip_blanks(const char *at)
 {
@@ -42,37 +30,13 @@ static const char *take_word(const char *at, char word[WORD_SIZE])
     return skip_blanks(at);
 }
 
-/* 0 if it is no unit. */
-static uint64_t unit_ms(const char *word)
-{
-    for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-        for (size_t k = 0; k < ARRAY_SIZE(units[i].names) && units[i].names[k] != NULL; k++) {
-            if (text_equal_nocase(word, units[i].names[k])) {
-                return units[i].ms;
-            }
-        }
-    }
-    return 0;
-}
-
 static bool parse_span(const char *at, uint64_t most_ms, uint64_t *span_ms)
 {
     char word[WORD_SIZE];
 
-    *span_ms = 0;
-    while (is_digit(*at)) {
-        uint64_t count = 0;
-
-        for (uint32_t digits = 0; is_digit(*at) && digits < DIGITS_MAX; digits++) {
-            count = count * 10 + (uint64_t)(*at++ - '0');
-        }
-        at = take_word(skip_blanks(at), word);
-        *span_ms += count * unit_ms(word);
-        if (unit_ms(word) == 0 || *span_ms > most_ms) {
-            return false;
-        }
-    }
-    return *take_word(at, word) == '\0' && (word[0] == '\0' || text_equal_nocase(word, "ago"));
+    at = duration_take(at, span_ms);
+    return at != NULL && *span_ms <= most_ms && *take_word(at, word) == '\0' &&
+           (word[0] == '\0' || text_equal_nocase(word, "ago"));
 }
 
 static bool parse_day(const char *at, uint64_t now_ms, int zone_minutes, struct when *when)

@@ -102,7 +102,8 @@ enum status recovery_read_target(
     bool has_zone;
 
     *target = (struct recovery_target){.kind = BACKUPS_TO_TIME};
-    if (text_equal(typed, "latest") || (pg_lsn_parse(typed, &target->lsn) && target->lsn != 0)) {
+    if (text_equal_nocase(typed, "latest") ||
+        (pg_lsn_parse(typed, &target->lsn) && target->lsn != 0)) {
         target->kind = target->lsn != 0 ? BACKUPS_TO_LSN : BACKUPS_TO_LATEST;
         zone_now(0, to);
         return STATUS_OK;

@@ -4,12 +4,12 @@
 #include <stdio.h>
 
 #include "cli/cmd.h"
+#include "cli/duration.h"
 #include "cli/kit/await.h"
 #include "cli/long_work.h"
 #include "cli/member.h"
 #include "cli/stop/judge.h"
 #include "cli/stop/pooler_clients_sys.h"
-#include "conf/value.h"
 
 #define POLL_MS  500
 #define WAIT_MS  600000
@@ -130,7 +130,7 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE("defer", 0, &defer.typed, "SECONDS", LONG_WORK_PURPOSE),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
-    int64_t limit_ms = waits ? WAIT_MS : 0;
+    uint64_t limit_ms = waits ? WAIT_MS : 0;
 
     ctl->accepts_masks = true;
     if (!call.ok || call.count > 1) {
@@ -140,11 +140,8 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
         (void)ctl_error("--timeout says how long --wait asks; add --wait, or leave out --timeout");
         return CTL_USAGE;
     }
-    if (timeout != NULL && (!value_seconds(timeout, &limit_ms) || limit_ms <= 0)) {
-        (void)ctl_error(
-            "--timeout %s: give a number of seconds above 0, or a time with the unit s, min or h, "
-            "such as 5min",
-            timeout);
+    if (timeout != NULL && (!duration_parse(timeout, &limit_ms) || limit_ms == 0)) {
+        (void)ctl_error("--timeout %s: it must be above 0; " DURATION_ADVICE, timeout);
         return CTL_USAGE;
     }
     if (!long_work_parse(&defer, NULL)) {
@@ -158,5 +155,5 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
             "the settings name no node; run this on the node with sudo, or name a member");
         return CTL_USAGE;
     }
-    return await_yes(ctl, name, (uint64_t)limit_ms, &defer);
+    return await_yes(ctl, name, limit_ms, &defer);
 }

@@ -32,6 +32,7 @@ static void test_a_span_counts_back_in_whole_seconds(void **state)
     assert_string_equal(read_at(NOW, "6 hours ago"), "2028-02-29T18:30:10+02:00");
     assert_string_equal(read_at(NOW, "1h"), "2028-02-29T23:30:10+02:00");
     assert_string_equal(read_at(NOW, "1h30m"), "2028-02-29T23:00:10+02:00");
+    assert_string_equal(read_at(NOW, "1.5h"), "2028-02-29T23:00:10+02:00");
     assert_string_equal(read_at(NOW, " 1 Week 2d 10 s AGO "), "2028-02-21T00:30:00+02:00");
 }
 
@@ -51,7 +52,7 @@ static void test_any_other_text_is_refused(void **state)
         "ago",
         "6",
         "6 ago",
-        "1.5h",
+        "1,5h",
         "-1h",
         "1 month",
         "1h ago 2m",
