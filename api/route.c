@@ -31,7 +31,7 @@ static const struct route routes[] = {
     {"DELETE", "restart",      ROUTE_RESTART_DELETE,    ROUTE_BODY_NONE,     false},
     {"POST",   "reload",       ROUTE_RELOAD,            ROUTE_BODY_LENIENT,  false},
     {"POST",   "reinitialize", ROUTE_REINITIALIZE,      ROUTE_BODY_OPTIONAL, false},
-    {"POST",   "recover",      ROUTE_RECOVER,           ROUTE_BODY_LENIENT,  false},
+    {"POST",   "recover",      ROUTE_RECOVER,           ROUTE_BODY_OPTIONAL, false},
     {"POST",   "acknowledge",  ROUTE_ACKNOWLEDGE,       ROUTE_BODY_NONE,     false},
     {"DELETE", "members",      ROUTE_MEMBER_DELETE,     ROUTE_BODY_NONE,     false},
     {"POST",   "members",      ROUTE_MEMBER_CALL,       ROUTE_BODY_OPTIONAL, false},

@@ -401,7 +401,9 @@ static void test_only_its_own_field_discards_newer_data(void **state)
     call("POST", "/recover", "{\"discard_newer_data\": true}");
     assert_true(action.command.kind == COMMAND_RECOVERED && action.command.may_discard);
     call("POST", "/recover", "no JSON");
-    assert_true(action.command.kind == COMMAND_RECOVERED && !action.command.may_discard);
+    expect_code(400);
+    call("POST", "/recover", "[\"new_cluster\"]");
+    expect_code(400);
     call("POST", "/recover", "{\"discard_newer_data\": \"perhaps\"}");
     expect_code(400);
     call("POST", "/failover", "{\"candidate\": \"n1\", \"without_quorum\": true}");

@@ -103,7 +103,7 @@ def test_a_repaired_primary_ends_the_later_era_only_if_that_is_lost_and_the_oper
 
     lab.kill_node(first)
     lab.wait_for(is_refused_without_hearing, f"{old} to miss {first}")
-    assert lab.rest(old, "/recover", "POST", "a body that releases have ignored")[0] == 412
+    assert lab.rest(old, "/recover", "POST", {})[0] == 412
     lab.boot(first)
     commit(lab, first, "rebooted")
     assert steps(lab, first) == {second, first, "later", "rebooted"}
