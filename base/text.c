@@ -202,6 +202,8 @@ void text_flatten(char *string)
 
         if ((c < ' ' && c != '\t') || c == 0x7f) {
             *at = ' ';
+        } else if (c == 0xc2 && ((unsigned char)at[1] & 0xe0) == 0x80) { /* U+0080 to U+009F */
+            at[0] = at[1] = ' ';
         }
     }
 }

@@ -223,6 +223,15 @@ static void test_a_line_break_in_a_name_neither_cuts_a_sentence_nor_adds_a_line(
     assert_int_equal(text_line_length("no end"), strlen("no end"));
 }
 
+static void test_flatten_also_removes_the_controls_of_two_bytes(void **state)
+{
+    char name[] = "a\xc2\x9b[\xc2\xa7`\xc2";
+
+    (void)state;
+    text_flatten(name);
+    assert_string_equal(name, "a  [\xc2\xa7`\xc2");
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -233,6 +242,7 @@ int main(void)
         cmocka_unit_test(test_copy_takes_all_or_nothing),
         cmocka_unit_test(test_copy_cut_cuts_at_the_end),
         cmocka_unit_test(test_comparisons),
+        cmocka_unit_test(test_flatten_also_removes_the_controls_of_two_bytes),
         cmocka_unit_test(test_names_that_were_mistyped_are_near),
         cmocka_unit_test(test_copy_short_leaves_out_whole_clauses),
         cmocka_unit_test(test_copy_short_keeps_both_ends_of_one_long_clause),
