@@ -18,7 +18,11 @@ static void take_files(
     struct records_file file;
 
     if (!commit->removes_files) {
-        return;
+        if (ended == NULL || !ended->locks_table) {
+            return;
+        }
+        drop.kind = DROP_LOCK;
+        drop.database = search->transactions->table->database;
     }
     if (drop.database == 0 && commit_file(records, commit, 0, &file)) {
         drop.database = file.database;

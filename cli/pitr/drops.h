@@ -14,6 +14,7 @@
 enum drop_kind {
     DROP_FILES,
     DROP_DATABASE,
+    DROP_LOCK,   /* It removes no file, but has locked the table of `transactions` exclusively. */
     DROP_UNREAD, /* The list of files lies behind more subtransactions than are kept of a record. */
 };
 

@@ -6,6 +6,8 @@
 
 #include "pgfiles/records.h"
 
+#define FIRST_USER_OID 16384 /* The catalogs have lower OIDs. */
+
 /* A lock names the OID, which stays. A change of a row names the file, which each TRUNCATE and each
  * rewrite replaces. Both arrays are borrowed, and ascend by their numbers. */
 struct table {

@@ -11,6 +11,8 @@
 #define DELETE_IS_SUPER     0x08 /* INSERT ... ON CONFLICT takes its own row back. */
 #define DELETE_IS_MOVE      0x10 /* An UPDATE moves the row to another partition. */
 
+#define SEARCH_MAX 256 /* Each changed row searches at most this many relations. */
+
 /* --- The slots --- */
 
 /* IDs follow each other, and would otherwise fill one long run of slots. */
@@ -122,8 +124,9 @@ static struct transaction *find_or_open(struct transactions *all, uint32_t xid)
 
 /* --- The records --- */
 
-static void add_relation(
-    struct transactions *all, struct transaction *open, uint32_t number, bool is_new_file)
+/* NULL if there is no room. */
+static struct transactions_relation *add_relation(
+    struct transactions *all, struct transaction *open, uint32_t number, enum transactions_use use)
 {
     uint32_t index = all->free_relation;
 
@@ -133,11 +136,34 @@ static void add_relation(
         index = ++all->used_relations;
     } else {
         open->lacks_relations = true;
-        return;
+        return NULL;
     }
     all->relations[index] =
-        (struct transactions_relation){number, open->first_relation, is_new_file};
+        (struct transactions_relation){.number = number, .next = open->first_relation, .use = use};
     open->first_relation = index;
+    return &all->relations[index];
+}
+
+/* A transaction may have a file more than once, so the reader adds them up. Half of the room is
+ * kept for the locks. */
+static struct transactions_relation *find_or_add_other(
+    struct transactions *all, struct transaction *open, uint32_t number)
+{
+    uint32_t index = open->first_relation;
+
+    for (uint32_t i = 0; index != 0 && i < SEARCH_MAX; i++) {
+        struct transactions_relation *one = &all->relations[index];
+
+        if (one->use == TRANSACTIONS_OTHER_ROWS && one->number == number) {
+            return one;
+        }
+        index = one->next;
+    }
+    if (all->free_relation == 0 && all->used_relations >= TRANSACTIONS_RELATIONS_MAX / 2) {
+        open->lacks_relations = true;
+        return NULL;
+    }
+    return add_relation(all, open, number, TRANSACTIONS_OTHER_ROWS);
 }
 
 /* A checkpoint repeats the locks of others, perhaps after their commit. Its record has no ID. */
@@ -155,7 +181,7 @@ static void read_lock(struct transactions *all, const struct records *records)
     open = find_or_open(all, xid);
     if (open != NULL) {
         open->locks_table |= all->table != NULL && table_has_oid(all->table, database, oid);
-        add_relation(all, open, oid, false);
+        (void)add_relation(all, open, oid, TRANSACTIONS_LOCKED);
     }
 }
 
@@ -173,7 +199,26 @@ static void read_new_file(struct transactions *all, const struct records *record
     open = find_or_open(all, records_xid(records));
     if (open != NULL) {
         open->replaces_file |= known != NULL && known->is_successor;
-        add_relation(all, open, file.number, true);
+        (void)add_relation(all, open, file.number, TRANSACTIONS_NEW_FILE);
+    }
+}
+
+/* The other tables must not crowd out the table itself, so they get only half of the slots. */
+static void count_other_row(struct transactions *all, uint32_t xid, uint32_t number, bool deletes)
+{
+    struct transactions_relation *other;
+
+    if (xid == 0 || number < FIRST_USER_OID) {
+        return;
+    }
+    if (all->open_count >= TRANSACTIONS_OPEN_MAX / 2 && probe(all, xid)->xid == 0) {
+        all->has_skipped_others = true;
+        return;
+    }
+    other = find_or_add_other(all, occupy(all, xid), number);
+    if (other != NULL) {
+        other->deleted += deletes;
+        other->updated += !deletes;
     }
 }
 
@@ -185,18 +230,26 @@ static void read_row(struct transactions *all, const struct records *records, bo
     uint8_t flags = 0;
 
     if (all->table == NULL || !records_read_blocks(records, all->major, &file, &headers_end) ||
-        table_find_file(all->table, file) == NULL) {
+        file.database != all->table->database) {
         return;
     }
     if (is_delete) {
         (void)records_copy(
             records, records_find_data(records, headers_end) + DELETE_FLAGS_OFFSET, &flags, 1);
     }
-    open = (flags & DELETE_IS_SUPER) != 0 ? NULL : find_or_open(all, records_xid(records));
+    if ((flags & DELETE_IS_SUPER) != 0) {
+        return;
+    }
+    is_delete = is_delete && (flags & DELETE_IS_MOVE) == 0;
+    if (table_find_file(all->table, file) == NULL) {
+        count_other_row(all, records_xid(records), file.number, is_delete);
+        return;
+    }
+    open = find_or_open(all, records_xid(records));
     if (open == NULL) {
         return;
     }
-    if (is_delete && (flags & DELETE_IS_MOVE) == 0) {
+    if (is_delete) {
         open->deleted++;
     } else {
         open->updated++;

@@ -28,10 +28,18 @@ struct transaction {
     bool replaces_file; /* It has made a successor among the table's files. */
 };
 
+enum transactions_use {
+    TRANSACTIONS_LOCKED,
+    TRANSACTIONS_NEW_FILE,
+    TRANSACTIONS_OTHER_ROWS, /* Only with a table: another file of its database has changed rows. */
+};
+
 struct transactions_relation {
-    uint32_t number; /* The OID of a locked relation, or the number of a new file. */
+    uint32_t number; /* The OID of a locked relation, or else the number of a file. */
     uint32_t next;
-    bool is_new_file;
+    enum transactions_use use;
+    uint64_t deleted; /* These two count the other rows. */
+    uint64_t updated;
 };
 
 /* Set the first group of fields, and leave the others zero. */
@@ -40,6 +48,7 @@ struct transactions {
     const struct table *table; /* Its rows are counted; NULL: none. */
 
     bool has_lost; /* Too many were open at once, or the ID of a commit could not be read. */
+    bool has_skipped_others; /* There was no room for some rows of other tables. */
     bool can_fold;
     uint32_t open_count;
     uint32_t used_relations;

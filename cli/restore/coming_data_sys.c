@@ -1,5 +1,6 @@
 #include "cli/restore/coming_data_sys.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,6 +12,7 @@
 #include "base/number.h"
 #include "base/path.h"
 #include "cli/kit/carry_sys.h"
+#include "cli/output/visible.h"
 #include "cli/pitr/timelines_sys.h"
 #include "cli/restore/directory_sets_sys.h"
 #include "cli/restore/serving_primary_sys.h"
@@ -26,6 +28,49 @@ static enum status give_logins(const struct restore *restore, struct err *err)
         err_add_context(err, "the daemon could not log in to these data");
     }
     return status != STATUS_OK ? status : serving_stop(restore, restore->recovery.dir, err);
+}
+
+/* They keep their locks, and no client is left that would finish them. */
+static void tell_prepared(const struct recovery *recovery)
+{
+    static const char sql[] =
+        "SELECT format('in database %I: ROLLBACK PREPARED %L;', database, gid)"
+        " FROM pg_prepared_xacts ORDER BY prepared";
+    struct query *query;
+    struct err err;
+    enum status status = recovery_ask(recovery, "template1", sql, &query, &err);
+
+    if (status != STATUS_OK) { /* A copy may be from the time when template1 was gone. */
+        query_close(query);
+        status = recovery_ask(recovery, "postgres", sql, &query, &err);
+    }
+    if (status != STATUS_OK) {
+        (void)printf("Warning: could not check for prepared transactions: %s\n", err.text);
+    } else if (query_row_count(query) > 0) {
+        (void)printf(
+            "Warning: the restored data have prepared transactions. They hold their locks, "
+            "so queries can hang.\nRoll each one back, or use COMMIT PREPARED to keep its "
+            "changes:\n");
+    }
+    for (uint32_t row = 0; status == STATUS_OK && row < query_row_count(query); row++) {
+        char line[2048];
+        struct text text;
+
+        text_init(&text, line, sizeof line);
+        visible_add(&text, query_value(query, row, 0));
+        (void)printf("    %s\n", line);
+    }
+    query_close(query);
+}
+
+static enum status recover(struct recovery *recovery, struct err *err)
+{
+    const enum status status = recovery_run(recovery, err);
+
+    if (status == STATUS_OK) {
+        tell_prepared(recovery);
+    }
+    return status;
 }
 
 enum status coming_discard(struct restore *restore, struct err *err)
@@ -52,10 +97,10 @@ enum status coming_recover(struct restore *restore, struct err *err)
         return ERR(err, REFUSED, "`latest` would lose commits. Mend the archiving, or give a time");
     }
     if (restore->recovery.use == RECOVERY_COPY) {
-        return recovery_run(&restore->recovery, err);
+        return recover(&restore->recovery, err);
     }
     status = coming_discard(restore, err);
-    status = status != STATUS_OK ? status : recovery_run(&restore->recovery, err);
+    status = status != STATUS_OK ? status : recover(&restore->recovery, err);
     status = status != STATUS_OK ? status : serving_ask_roles(restore, err);
     return status != STATUS_OK ? status : give_logins(restore, err);
 }

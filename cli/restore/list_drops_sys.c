@@ -22,6 +22,7 @@
 #define COUNT_SIZE 24
 #define ROW        "%-32s  %-20s  %5s  %s\n"
 #define CHANGE_ROW "%-32s  %12s  %12s  %s\n"
+#define DETACHED   "For the rows of a detached partition, run --list-changes with its name"
 #define UNREACHED  "(no backup reaches it)"
 
 /* One more probe takes as long as the prefetch of half of this many segments. */
@@ -39,6 +40,7 @@ struct listing {
     const struct recovery_span *span; /* The one that is being read. */
     uint64_t row_count;
     bool has_table_names;
+    bool has_locks;
     bool has_holes;
     bool wal_waits;
     size_t name_count;
@@ -90,25 +92,35 @@ static struct database_name *find_database(const struct listing *listing, uint32
     return NULL;
 }
 
-/* The names get a line of their own, because scripts take both the fourth and the last word of a
- * row. On another line than the primary's, an OID may have meant another table. */
-static void print_tables(
-    struct listing *listing, struct database_name *database, const struct transaction *ended)
+/* NULL if they are not known. On another line than the primary's, an OID may have meant another
+ * table. */
+static const struct table_names *find_tables(
+    const struct listing *listing, struct database_name *database)
 {
     const struct recovery_plan *plan = &listing->recovery->plan;
     struct err err;
 
-    if (database == NULL || database >= listing->names + listing->served_count || ended == NULL ||
+    if (database == NULL || database >= listing->names + listing->served_count ||
         (plan->is_named && plan->line != plan->timeline)) {
-        return;
+        return NULL;
     }
     if (!database->was_asked &&
         table_names_ask(listing->restore, database->name, &database->tables, &err) != STATUS_OK) {
         (void)printf("    The tables of this database lack their names, because %s\n", err.text);
     }
     database->was_asked = true;
-    if (database->tables.count != 0) {
-        table_names_print(&database->tables, listing->search.transactions, ended);
+    return database->tables.count != 0 ? &database->tables : NULL;
+}
+
+/* The names get a line of their own, because scripts take both the fourth and the last word of a
+ * row. */
+static void print_tables(
+    struct listing *listing, struct database_name *database, const struct transaction *ended)
+{
+    const struct table_names *tables = ended == NULL ? NULL : find_tables(listing, database);
+
+    if (tables != NULL) {
+        table_names_print(tables, listing->search.transactions, ended);
         listing->has_table_names = true;
     }
 }
@@ -137,7 +149,8 @@ static void print_drop(void *owner, const struct drop *drop)
     if (listing->row_count++ == 0) {
         (void)printf(ROW, "Time", "Database", "Files", "--to");
     }
-    if (drop->kind == DROP_FILES) {
+    listing->has_locks |= drop->kind == DROP_LOCK;
+    if (drop->kind == DROP_FILES || drop->kind == DROP_LOCK) {
         text_print(files, sizeof files, "%" PRIu32, drop->files);
     } else if (drop->kind == DROP_DATABASE) {
         text_copy_cut(files, sizeof files, "all");
@@ -158,22 +171,34 @@ static void keep_change(
     void *owner, uint64_t lsn, uint64_t wall_us, const struct transaction *ended)
 {
     struct listing *listing = owner;
-    const struct change change = {
+    const struct transactions *all = listing->search.transactions;
+    struct change change = {
         .lsn = lsn,
         .wall_us = wall_us,
         .deleted = ended->deleted,
         .updated = ended->updated,
         .is_rough = ended->is_rough,
         .is_unreached = lsn < listing->span->consistent_lsn,
+        .lacks_others = ended->lacks_relations,
     };
 
-    if (wall_us >= listing->recovery->target.wall_us) {
-        changes_add(&listing->changes, change);
+    if (wall_us < listing->recovery->target.wall_us) {
+        return;
     }
+    for (const struct transactions_relation *each =
+             transactions_relation(all, ended->first_relation);
+         each != NULL; each = transactions_relation(all, each->next)) {
+        if (each->use == TRANSACTIONS_OTHER_ROWS) {
+            changes_add_other(
+                &change, (struct change_other){each->number, each->deleted, each->updated});
+        }
+    }
+    changes_add(&listing->changes, change);
 }
 
-static void print_change(const struct recovery *recovery, const struct change *change)
+static void print_change(const struct listing *listing, const struct change *change)
 {
+    const struct table_names *tables;
     const char *mark = change->is_rough ? "~" : "";
     char deleted[COUNT_SIZE];
     char updated[COUNT_SIZE];
@@ -184,8 +209,31 @@ static void print_change(const struct recovery *recovery, const struct change *c
     text_print(updated, sizeof updated, "%s%" PRIu64, mark, change->updated);
     pg_lsn_print(change->lsn, lsn);
     (void)printf(
-        CHANGE_ROW, recovery_print_time(recovery, change->wall_us, time), deleted, updated,
+        CHANGE_ROW, recovery_print_time(listing->recovery, change->wall_us, time), deleted, updated,
         change->is_unreached ? UNREACHED : lsn);
+    tables = find_tables(listing, find_database(listing, listing->table.database));
+    if (tables != NULL) {
+        table_names_print_others(tables, change);
+    }
+}
+
+/* A script may have made its mistake in many small commits, and a copy must precede all of them. */
+static void print_sum(const struct listing *listing)
+{
+    const struct changes *changes = &listing->changes;
+
+    (void)printf(
+        "These are the largest of %" PRIu64 " commits, which deleted %" PRIu64
+        " and updated %" PRIu64 " rows in total\n",
+        changes->seen_count, changes->deleted, changes->updated);
+    if (changes->deleted != 0) {
+        (void)printf("The first commit that deleted rows:\n");
+        print_change(listing, &changes->first_delete);
+    }
+    if (changes->updated != 0) {
+        (void)printf("The first commit that updated rows:\n");
+        print_change(listing, &changes->first_update);
+    }
 }
 
 static void print_changes(const struct listing *listing)
@@ -197,12 +245,14 @@ static void print_changes(const struct listing *listing)
         (void)printf(CHANGE_ROW, "Time", "Deleted", "Updated", "--to");
     }
     for (uint32_t i = 0; i < changes->count; i++) {
-        print_change(listing->recovery, &changes->largest[i]);
+        print_change(listing, &changes->largest[i]);
     }
     if (changes->seen_count > changes->count) {
-        (void)printf(
-            "These are the largest of %" PRIu64 " commits that have deleted or updated its rows\n",
-            changes->seen_count);
+        print_sum(listing);
+    }
+    if (listing->search.transactions->has_skipped_others) {
+        (void)printf("Warning: too many transactions were open at once, so the list may omit other "
+                     "tables that a commit changed\n");
     }
     if (listing->search.replaced_wall_us > listing->recovery->target.wall_us) {
         (void)printf(
@@ -220,6 +270,11 @@ static void print_legend(const struct listing *listing)
         (void)printf(
             "A table, each partition and each index has a file; \"all\" is a DROP DATABASE. A "
             "rewrite, as by VACUUM FULL, REINDEX or ALTER TABLE, looks like a DROP or TRUNCATE\n");
+    }
+    if (listing->has_locks) {
+        (void)printf(
+            "A commit with 0 files locked the table exclusively, as DROP COLUMN and DETACH "
+            "PARTITION do. " DETACHED "\n");
     }
     if (listing->has_table_names) {
         (void)printf("Below a commit are the tables that it has locked, by their present names. "
@@ -245,7 +300,9 @@ static void print_end(const struct listing *listing)
     if (listing->row_count != 0 || listing->changes.count != 0) {
         print_legend(listing);
     } else if (listing->restore->table != NULL) {
-        (void)printf("No DELETE, UPDATE or TRUNCATE of that table was found since that time\n");
+        (void)printf(
+            "No DELETE, UPDATE, TRUNCATE or exclusive lock of that table was found since that "
+            "time. " DETACHED "\n");
     } else {
         (void)printf("No DROP or TRUNCATE was found since that time. DELETE and UPDATE are not "
                      "listed; --list-changes TABLE finds those\n");

@@ -7,12 +7,15 @@
 
 #include "base/assert.h"
 #include "base/name.h"
+#include "cli/output/visible.h"
 #include "cli/restore/serving_primary_sys.h"
 #include "pgctl/sql/sql_pq.h"
 
 #define NAMES_SHOWN 8
 #define SQL_SIZE    4096
 #define NAMES_SIZE  300
+
+#define VISIBLE_NAME_SIZE 640 /* Two names, with an escape for each byte. */
 
 #define RELATIONS " FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
 #define FULL_NAME "format('%I.%I', nspname, relname)"
@@ -33,8 +36,8 @@ static bool is_true(const struct query *query, uint32_t row, uint32_t column)
 enum status table_names_ask(
     const struct restore *restore, const char *database, struct table_names *names, struct err *err)
 {
-    static const char sql[] =
-        "SELECT c.oid, " IS_TABLE " AND relpersistence <> 't', " FULL_NAME RELATIONS " ORDER BY 1";
+    static const char sql[] = "SELECT c.oid, " IS_TABLE " AND relpersistence <> 't', " FULL_NAME
+                              ", relfilenode" RELATIONS " ORDER BY 1";
     struct query *query;
     const enum status status = serving_ask_catalog(restore, database, sql, &query, err);
 
@@ -42,12 +45,16 @@ enum status table_names_ask(
     names->items = calloc(names->count + 1, sizeof *names->items);
     ASSERT(names->items != NULL);
     for (uint32_t row = 0; row < names->count; row++) {
-        char *name = strdup(query_value(query, row, 2));
+        char bytes[VISIBLE_NAME_SIZE];
+        struct text text;
+        char *name;
 
+        text_init(&text, bytes, sizeof bytes);
+        visible_add(&text, query_value(query, row, 2));
+        name = strdup(bytes);
         ASSERT(name != NULL);
-        text_flatten(name);
-        names->items[row] =
-            (struct table_name){number_at(query, row, 0), is_true(query, row, 1), name};
+        names->items[row] = (struct table_name){
+            number_at(query, row, 0), number_at(query, row, 3), is_true(query, row, 1), name};
     }
     query_close(query);
     return status;
@@ -71,7 +78,7 @@ static int compare_numbers(const void *a, const void *b)
 
 /* Fills `numbers` in ascending order, and returns how many there are. */
 static size_t collect(
-    const struct transactions *all, const struct transaction *ended, bool are_new_files,
+    const struct transactions *all, const struct transaction *ended, enum transactions_use use,
     uint32_t numbers[TRANSACTIONS_RELATIONS_MAX])
 {
     size_t count = 0;
@@ -79,7 +86,7 @@ static size_t collect(
     for (const struct transactions_relation *each =
              transactions_relation(all, ended->first_relation);
          each != NULL; each = transactions_relation(all, each->next)) {
-        if (each->is_new_file == are_new_files) {
+        if (each->use == use) {
             numbers[count++] = each->number;
         }
     }
@@ -126,8 +133,8 @@ static struct locked sort_locks(
 {
     static uint32_t oids[TRANSACTIONS_RELATIONS_MAX];
     static uint32_t files[TRANSACTIONS_RELATIONS_MAX];
-    const size_t oid_count = collect(all, ended, false, oids);
-    const size_t file_count = collect(all, ended, true, files);
+    const size_t oid_count = collect(all, ended, TRANSACTIONS_LOCKED, oids);
+    const size_t file_count = collect(all, ended, TRANSACTIONS_NEW_FILE, files);
     struct locked locked = {.gone_count = 0};
 
     for (size_t i = 0; i < oid_count; i++) {
@@ -169,6 +176,55 @@ void table_names_print(
         (void)printf(" and %zu more", locked.gone_count - 1);
     }
     (void)printf("%s\n", ended->lacks_relations ? "; it has locked more than can be listed" : "");
+}
+
+static const struct table_name *find_by_file(const struct table_names *names, uint32_t file)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        if (names->items[i].file == file) {
+            return &names->items[i];
+        }
+    }
+    return NULL;
+}
+
+static void print_other(const struct table_name *known, const struct change_other *other)
+{
+    if (known != NULL) {
+        (void)printf("%s (", known->name);
+    } else {
+        (void)printf(
+            "a table that was dropped or rewritten since (file %" PRIu32 ", ", other->file);
+    }
+    if (other->deleted != 0) {
+        (void)printf("%" PRIu64 " deleted%s", other->deleted, other->updated != 0 ? ", " : "");
+    }
+    if (other->updated != 0) {
+        (void)printf("%" PRIu64 " updated", other->updated);
+    }
+    (void)printf(")");
+}
+
+/* TOAST tables and catalogs are no news. */
+void table_names_print_others(const struct table_names *names, const struct change *change)
+{
+    bool has_begun = false;
+
+    for (uint32_t i = 0; i < change->other_count; i++) {
+        const struct table_name *known = find_by_file(names, change->others[i].file);
+
+        if (known == NULL || (known->is_table && known->oid >= FIRST_USER_OID)) {
+            (void)printf(has_begun ? ", " : "    also: ");
+            print_other(known, &change->others[i]);
+            has_begun = true;
+        }
+    }
+    if (change->lacks_others) {
+        (void)printf("%smore tables than can be listed", has_begun ? ", and " : "    also: ");
+    }
+    if (has_begun || change->lacks_others) {
+        (void)printf("\n");
+    }
 }
 
 /* --- From a name to its numbers --- */

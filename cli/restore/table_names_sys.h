@@ -7,6 +7,7 @@
 #ifndef PGBATON_CLI_RESTORE_TABLE_NAMES_SYS_H
 #define PGBATON_CLI_RESTORE_TABLE_NAMES_SYS_H
 
+#include "cli/pitr/changes.h"
 #include "cli/pitr/transactions.h"
 #include "cli/restore/restore.h"
 
@@ -15,6 +16,7 @@ struct table_names {
     size_t count;
     struct table_name {
         uint32_t oid;
+        uint32_t file; /* The number of its present file; 0: it has none. */
         bool is_table;
         char *name;
     } * items;
@@ -30,6 +32,9 @@ void table_names_free(struct table_names *names);
 void table_names_print(
     const struct table_names *names, const struct transactions *all,
     const struct transaction *ended);
+
+/* Prints one indented line with the other tables whose rows this commit has changed, if any. */
+void table_names_print_others(const struct table_names *names, const struct change *change);
 
 /* Finds a table by its name as in SQL, with its partitions and heirs. The error says what to type
  * instead. Always call table_names_free_table() afterwards. */

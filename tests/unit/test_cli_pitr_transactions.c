@@ -194,6 +194,9 @@ static void test_the_largest_commits_stay_and_the_earliest_of_equal_ones(void **
             &changes, (struct change){.lsn = lsn, .deleted = lsn == 500 ? 9 : 0, .updated = 1});
     }
     assert_int_equal(changes.seen_count, 1000);
+    assert_true(changes.deleted == 9 && changes.updated == 1000);
+    assert_true(changes.first_delete.lsn == 500 && changes.first_update.updated == 1);
+    assert_int_equal(changes.first_update.lsn, 0);
     assert_int_equal(changes.count, CHANGES_KEPT);
     assert_int_equal(changes.largest[0].lsn, 500);
     assert_int_equal(changes.largest[CHANGES_KEPT - 1].lsn, CHANGES_KEPT - 2);

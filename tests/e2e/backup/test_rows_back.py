@@ -29,6 +29,8 @@ INSERT INTO orders (status, note)
     SELECT (ARRAY['open', 'paid', NULL])[1 + i % 3], E'old\\t' || chr(228) || i
     FROM generate_series(1, 1000) AS i"""
 OLD_ROWS = "SELECT id, status, note FROM orders WHERE note LIKE 'old%' ORDER BY id"
+# The first pg_dump in the PATH is not the server's, and is of no use.
+OTHER_CLIENT = "mkdir -pm 755 /run/new; ln -sf /bin/false /run/new/pg_dump; PATH=/run/new:$PATH\n"
 
 Change = collections.namedtuple("Change", "deleted updated lsn")
 
@@ -168,8 +170,8 @@ def test_a_mistake_on_a_busy_database_is_undone_with_one_restore(lab, node, mist
             wanted = wanted.replace("old\tä3", "old, and urgent", 1)
         copy_by_the_manual(node, find_by_the_manual(node, mistake, since))
         try:
-            said = (shell(node, *recipe(heading, "sh")) if mistake.startswith("DROP")
-                    else type_recipe(node, heading))
+            said = (shell(node, OTHER_CLIENT + "".join(recipe(heading, "sh")))
+                    if mistake.startswith("DROP") else type_recipe(node, heading))
         finally:
             remove_copy(node)
         let_it_work(lab, application)
@@ -196,6 +198,62 @@ def test_a_sequence_that_was_restarted_goes_past_the_old_keys(lab, node):
     assert re.search(r"^INSERT 0 999\n\(1,paid,.*\|\(1,,new,.*\nSELECT 1\nCOMMIT", said, re.M)
     assert psql(node, "shop", "SELECT id, status FROM orders_conflicts") == "1|paid"
     assert psql(node, "shop", "INSERT INTO orders DEFAULT VALUES RETURNING id") == "1001"
+
+
+def test_a_cascade_is_undone_beside_a_new_row_with_an_old_unique_value(lab, node):
+    psql(node, "shop", ORDERS + """;
+        CREATE UNIQUE INDEX ON orders (note);
+        CREATE TABLE items (id int PRIMARY KEY, order_id int REFERENCES orders ON DELETE CASCADE);
+        CREATE TABLE tickets (id int PRIMARY KEY,
+                              order_id int REFERENCES orders ON DELETE SET NULL);
+        CREATE INDEX ON items (order_id);
+        INSERT INTO items SELECT i, 1 + i % 1000 FROM generate_series(1, 2000) AS i;
+        INSERT INTO tickets SELECT i, i FROM generate_series(1, 10) AS i""")
+    try:
+        since = now(lab)
+        psql(node, "shop", "DELETE FROM orders")
+        psql(node, "shop", "INSERT INTO orders (note) VALUES (E'old\\t' || chr(228) || 7)")
+        said = list_changes(node, "orders", since)
+        [change] = changes(said)
+        assert sorted(tables(said)[change.lsn].removeprefix("also: ").split(", ")) == [
+            "public.items (2000 deleted)", "public.tickets (10 updated)"]
+        with copy(node, change.lsn, "--database", "shop"):
+            said = type_recipe(node, "After a DELETE or a TRUNCATE", "After a cascade",
+                               "Keep the conflicts")
+        assert re.search(r"^INSERT 0 999\n\(7,paid,.*\|\n", said, re.M), said
+        assert psql(node, "shop", "SELECT id FROM orders_conflicts") == "7"
+        assert psql(node, "shop", "SELECT count(*) FROM items") == "1998"
+        lost = "SELECT id FROM tickets WHERE order_id IS DISTINCT FROM id"
+        assert psql(node, "shop", lost) == "7"
+    finally:
+        psql(node, "shop", "DROP TABLE IF EXISTS items, tickets, orders_conflicts")
+
+
+def test_many_small_commits_have_their_sum_and_their_first_one(lab, node):
+    psql(node, "shop", ORDERS)
+    since = now(lab)
+    psql(node, "shop", """DO $$ BEGIN FOR i IN 0..249 LOOP
+        SET LOCAL synchronous_commit = off;
+        DELETE FROM orders WHERE id <= 1 + 4 * i; COMMIT; END LOOP; END $$""")
+    psql(node, "shop", "UPDATE orders SET status = 'sent'")
+    said = list_changes(node, "orders", since)
+    assert "of 251 commits, which deleted 997 and updated 3 rows" in said
+    assert [change[:2] for change in changes(said)] == [*[("4", "0")] * 20, ("1", "0"), ("0", "3")]
+
+
+def test_each_exclusive_lock_is_listed_and_a_name_stays_text(lab, node):
+    part = 'U&"part\\009B`2J`"'
+    psql(node, "shop", f"""
+        CREATE TABLE whole (id int, pad text) PARTITION BY RANGE (id);
+        CREATE TABLE {part} PARTITION OF whole DEFAULT; INSERT INTO whole VALUES (1)""")
+    since = now(lab)
+    for sql in ("ALTER TABLE whole DROP COLUMN pad", "BEGIN; LOCK whole; ROLLBACK",
+                "DELETE FROM whole", f"ALTER TABLE whole DETACH PARTITION {part}"):
+        psql(node, "shop", sql)
+    said = list_changes(node, "whole", since)
+    assert [drop[:2] for drop in drops(said)] == [("shop", "0")] * 2, said
+    assert set(tables(said).values()) == {r'tables: public.whole, public."part\x9b`2J`"'}
+    assert "run --list-changes with its name" in said
 
 
 def test_the_counts_are_those_of_commits_with_partitions_and_savepoints(lab, node):
@@ -247,6 +305,11 @@ def test_a_prepared_transaction_counts_at_its_commit(lab, node):
         psql(node, "shop", f"{end} PREPARED 'one'")
     [change] = changes(list_changes(node, "orders", since))
     assert change[:2] == ("40", "0")
+    with copy(node, change.lsn, "--database", "shop") as said:
+        [(database, sql)] = re.findall(r"^    in database (\w+): (.*)", said, re.M)
+        assert (database, sql) == ("shop", "ROLLBACK PREPARED 'one';")
+        ask_copy(node, database, sql)
+        assert ask_copy(node, "shop", "SELECT count(*) FROM doomed") == "0"
 
 
 def test_a_wrong_table_is_named_before_any_wal_is_read(node):
