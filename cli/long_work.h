@@ -9,7 +9,7 @@
 
 #define LONG_WORK_POLL_MS 500
 #define LONG_WORK_PURPOSE \
-    "wait up to this long for index builds, and for other work that is a minute old, or fail"
+    "wait up to this long (30m, 2h) for index builds, migrations and long statements, or fail"
 
 /* The option --defer. */
 struct long_work_defer {

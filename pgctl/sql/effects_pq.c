@@ -131,10 +131,31 @@ static const char rows[] =
     " BY 6 DESC LIMIT 128)";
 
 /*
+ * Whether the transaction of `holder` is 5 s old, has written, and holds an exclusive lock on a
+ * permanent relation. PostgreSQL does not record when a lock was granted. The locks are read only
+ * if there is such a transaction, because that holds up the lock manager.
+ *
+ * This session cannot read pg_class of other databases, so the first file of the relation tells
+ * whether it is temporary or unlogged. One that has moved to another file counts as permanent.
+ */
+#define LOCKS_TABLE                                                                              \
+    "CASE WHEN backend_xid IS NOT NULL AND backend_type OPERATOR(pg_catalog.=) 'client backend'" \
+    " AND (pg_catalog.now() OPERATOR(pg_catalog.-) xact_start) OPERATOR(pg_catalog.>=)"          \
+    " '5 s'::pg_catalog.interval THEN EXISTS (SELECT FROM pg_catalog.pg_lock_status() l WHERE"   \
+    " CASE WHEN l.pid OPERATOR(pg_catalog.=) holder.pid AND granted"                             \
+    " AND locktype OPERATOR(pg_catalog.=) 'relation' AND mode OPERATOR(pg_catalog.=) ANY"        \
+    " ('{ShareRowExclusiveLock,ExclusiveLock,AccessExclusiveLock}'::pg_catalog.text[]) THEN"     \
+    " (pg_catalog.pg_stat_file(pg_catalog.format('base/%s/t%s_%s', database,"                    \
+    " pg_catalog.split_part(virtualtransaction, '/', 1), relation), true)).size IS NULL AND"     \
+    " (pg_catalog.pg_stat_file(pg_catalog.format('base/%s/%s_init', database, relation),"        \
+    " true)).size IS NULL END) ELSE false END"
+
+/*
  * Long work is a client's statement that has run for a minute, or a transaction of that age that
  * has written and still sends statements, as a migration does. An index that is built CONCURRENTLY
  * counts at once, because its damage does not depend on its age. Its progress has the
- * command 2 or 4, and its transactions are younger than its statement.
+ * command 2 or 4, and its transactions are younger than its statement. A transaction that locks a
+ * table, as ALTER TABLE does, counts after 5 s.
  *
  * Autovacuum, replication and pg_basebackup are no client backends. Other backups are known by
  * their names, or by their wait for the archive. A session that waits for an advisory lock has not
@@ -148,11 +169,13 @@ static const char jobs[] =
     " FROM (SELECT p.pid, p.datid, usesysid, pg_catalog.now() OPERATOR(pg_catalog.-)"
     " least(query_start, xact_start, pg_catalog.now()) AS lasted,"
     " CASE WHEN param1 OPERATOR(pg_catalog.=) 2 THEN 0 WHEN param1 OPERATOR(pg_catalog.=) 4 THEN 1"
-    " WHEN backend_xid IS NOT NULL THEN 2 ELSE 3 END AS kind"
-    " FROM process p LEFT JOIN pg_catalog.pg_stat_get_progress_info('CREATE INDEX') b"
+    " WHEN backend_xid IS NOT NULL THEN 2 ELSE 3 END AS kind, locks_table"
+    " FROM (SELECT *, " LOCKS_TABLE " AS locks_table FROM process holder OFFSET 0) p"
+    " LEFT JOIN pg_catalog.pg_stat_get_progress_info('CREATE INDEX') b"
     " ON b.pid OPERATOR(pg_catalog.=) p.pid"
     " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'"
-    " AND CASE WHEN state OPERATOR(pg_catalog.=) 'active' THEN backend_xid IS NOT NULL"
+    " AND CASE WHEN locks_table THEN true"
+    " WHEN state OPERATOR(pg_catalog.=) 'active' THEN backend_xid IS NOT NULL"
     " OR ((param1 IS NOT NULL OR (pg_catalog.now() OPERATOR(pg_catalog.-) query_start)"
     " OPERATOR(pg_catalog.>=) '1 min'::pg_catalog.interval)"
     " AND coalesce(wait_event, '') OPERATOR(pg_catalog.<>) ALL"
@@ -163,7 +186,7 @@ static const char jobs[] =
     " AND application_name OPERATOR(pg_catalog.<>) ALL"
     " ('{pgbaton,pg_dump,pg_dumpall,barman_backup}'::pg_catalog.text[])) AS job"
     " JOIN pg_catalog.pg_database d ON d.oid OPERATOR(pg_catalog.=) datid"
-    " WHERE kind OPERATOR(pg_catalog.<) 2"
+    " WHERE kind OPERATOR(pg_catalog.<) 2 OR locks_table"
     " OR lasted OPERATOR(pg_catalog.>=) '1 min'::pg_catalog.interval"
     " ORDER BY kind, lasted DESC LIMIT 4)";
 

@@ -9,7 +9,7 @@
 #include "pgctl/effects/logline.h"
 #include "pgctl/sql/sql_pq.h"
 
-#define EFFECTS_PQ_QUERY_SIZE 12288
+#define EFFECTS_PQ_QUERY_SIZE 16384
 
 /* What one answer leaves for the next query. */
 struct effects_pq {

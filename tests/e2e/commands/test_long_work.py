@@ -139,6 +139,25 @@ def test_defer_sees_an_index_build_that_has_just_begun(lab):
         assert not build.done()
 
 
+def test_defer_waits_for_a_young_lock_on_a_permanent_table(lab):
+    old = ("SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'"
+           " AND xact_start < now() - interval '5 s'")
+    with Sessions(lab) as sessions:
+        primary = sessions.primary
+        sessions.open("CREATE UNLOGGED TABLE scratch (i int)")
+        sessions.open("BEGIN", "CREATE TEMP TABLE report (line text PRIMARY KEY)", "LOCK scratch")
+        change = sessions.open("BEGIN", "ALTER TABLE cards ADD COLUMN holder text")
+        lab.wait_for(lambda: lab.sql(primary, old) == [(2,)], "transactions of some age")
+        done = lab.ctl("switchover", "--force", "--defer", "0", check=False)
+        assert done.returncode == 1, done
+        assert f"(pid {change.connection.get_backend_pid()}, " in done.stderr, done
+        assert done.stderr.count("(pid ") == 1 or lab.sql(primary, old.replace("5 s", "1 min")) != [
+            (0,)], done
+        change.execute("COMMIT")
+        wait_for_count(lab, 0)
+    lab.sql(primary, "DROP TABLE scratch")
+
+
 def test_a_deferred_switchover_lets_the_index_be_built(lab):
     replica = lab.replicas()[0]
     with Sessions(lab) as sessions:
