@@ -9,6 +9,7 @@
 #include "cli/provision/invite.h"
 #include "cli/provision/settle_node.h"
 #include "cli/provision/tls.h"
+#include "cli/setup/existing_cluster.h"
 #include "cli/setup/from_server.h"
 #include "cli/setup/version_sys.h"
 #include "conf/tls.h"
@@ -412,6 +413,7 @@ enum status choice_plan(
         plan_check_name(plan->superuser, err) != STATUS_OK ||
         choose_mode(choice, plan, err) != STATUS_OK ||
         choose_port(choice->port, plan, err) != STATUS_OK ||
+        (choice->earlier == NULL && existing_cluster_refuse(ctl, plan, err) != STATUS_OK) ||
         check_vip(choice, plan, "--vip", choice->vip, err) != STATUS_OK ||
         check_vip(choice, plan, "--proxy-vip", choice->proxy_vip, err) != STATUS_OK ||
         choose_places(ctl, choice, plan, err) != STATUS_OK) {
