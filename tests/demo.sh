@@ -411,9 +411,10 @@ count_running() {
     echo "$running"
 }
 
-cluster_json() {
+# get PATH: the answer of the first node that has one.
+get() {
     for node in $nodes; do
-        if ask -f "http://127.0.0.1:$(rest_port "$node")/cluster"; then
+        if ask -f "http://127.0.0.1:$(rest_port "$node")$1"; then
             return 0
         fi
     done
@@ -441,15 +442,24 @@ write_port_works() {
 
 count() { echo "$1" | grep -o "$2" | wc -l; }
 
+# count_synchronous REPLICAS: how many of them must be synchronous, because only those may take over.
+count_synchronous() {
+    case $(get /config | sed -n 's/.*"synchronous_mode": *"*\([a-zA-Z1]*\).*/\1/p' | tr '[:upper:]' '[:lower:]') in
+    quorum) echo "$1" ;;
+    true | on | yes | 1) echo $(($1 > 0)) ;;
+    *) echo 0 ;;
+    esac
+}
+
 # describe: how far the cluster is, in one line; `complete` if nothing is missing.
 describe() {
-    json=$(cluster_json)
+    json=$(get /cluster)
     wanted=$(($(count_running) - 1))
     leaders=$(count "$json" '"role": *"leader"')
     streaming=$(count "$json" '"state": *"streaming"')
-    quorum=$(count "$json" '"role": *"quorum_standby"') # Only these may take over.
-    if [ "$leaders" -eq 1 ] && [ "$streaming" -eq "$wanted" ] && [ "$quorum" -ge "$wanted" ] &&
-        write_port_works; then
+    synchronous=$(count "$json" '"role": *"\(quorum\|sync\)_standby"')
+    if [ "$leaders" -eq 1 ] && [ "$streaming" -eq "$wanted" ] &&
+        [ "$synchronous" -ge "$(count_synchronous "$wanted")" ] && write_port_works; then
         echo complete
     elif [ -z "$json" ]; then
         echo 'no node answers yet'
