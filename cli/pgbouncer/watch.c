@@ -39,6 +39,10 @@ static bool is_lost(const struct watch_look *look)
          * sessions that are logged in still work. */
         return !look->has_daemon;
     }
+    if (look->way == WATCH_WAY_SILENT) {
+        /* An overloaded server drops new connections from every node, and serves the old ones. */
+        return !look->leader_answers && !look->has_traffic;
+    }
     return look->way != WATCH_WAY_CROWDED;
 }
 

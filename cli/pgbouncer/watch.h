@@ -22,7 +22,8 @@ enum watch_way {
     WATCH_WAY_READS,     /* Its server is in recovery. */
     WATCH_WAY_PAUSED,    /* By the daemon, or by hand. */
     WATCH_WAY_HANGS,     /* PgBouncer does not even answer on its console. */
-    WATCH_WAY_UNREACHED, /* No connection to its server opens. */
+    WATCH_WAY_UNREACHED, /* A connection to its server fails with an error. */
+    WATCH_WAY_SILENT,    /* It times out: packets are lost, or the accept queue is full. */
     WATCH_WAY_CROWDED,   /* Its server is full, slow or starting. */
     WATCH_WAY_REFUSED,   /* The login at its server fails. */
 };
@@ -41,6 +42,9 @@ struct watch_look {
     enum watch_leader leader;
     bool is_standby_cluster;
     bool has_daemon; /* This node's daemon runs and is a member, so it keeps PgBouncer's files. */
+    /* These count only for WATCH_WAY_SILENT and WATCH_LEADER_THERE. */
+    bool leader_answers; /* The port of its REST API answers, at the address of its server. */
+    bool has_traffic;    /* PgBouncer has heard from its server since the last look. */
 };
 
 /* Begin with zeros, and with `is_closed` as the last watcher has left it. */

@@ -247,31 +247,34 @@ static int begin_knock(const struct watch_server *door, int *error)
     return fd;
 }
 
+static void end_knock(int fd, uint64_t deadline_ms, int *error)
+{
+    struct pollfd one = {.fd = fd, .events = POLLOUT};
+    socklen_t size = sizeof *error;
+
+    if (fd == -1) {
+        return;
+    }
+    if (poll(&one, 1, (int)time_since(deadline_ms, clock_boot_ms())) == 1) {
+        (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, error, &size);
+    }
+    (void)close(fd);
+}
+
 /* All at once, so that a look takes no longer with many silent members. */
 static void knock(struct inquiry *inquiry)
 {
     const uint64_t deadline_ms = clock_boot_ms() + WATCH_KNOCK_MS;
-    struct pollfd knocks[NODES_MAX * DOOR_COUNT];
+    int knocks[NODES_MAX * DOOR_COUNT];
     const uint32_t count = inquiry->count * DOOR_COUNT;
 
     for (uint32_t i = 0; i < count; i++) {
         struct peer *peer = &inquiry->peers[i / DOOR_COUNT];
 
-        knocks[i] = (struct pollfd){
-            .fd = begin_knock(&peer->doors[i % DOOR_COUNT], &peer->errors[i % DOOR_COUNT]),
-            .events = POLLOUT};
+        knocks[i] = begin_knock(&peer->doors[i % DOOR_COUNT], &peer->errors[i % DOOR_COUNT]);
     }
     for (uint32_t i = 0; i < count; i++) {
-        int *error = &inquiry->peers[i / DOOR_COUNT].errors[i % DOOR_COUNT];
-        socklen_t size = sizeof *error;
-
-        if (knocks[i].fd == -1) {
-            continue;
-        }
-        if (poll(&knocks[i], 1, (int)time_since(deadline_ms, clock_boot_ms())) == 1) {
-            (void)getsockopt(knocks[i].fd, SOL_SOCKET, SO_ERROR, error, &size);
-        }
-        (void)close(knocks[i].fd);
+        end_knock(knocks[i], deadline_ms, &inquiry->peers[i / DOOR_COUNT].errors[i % DOOR_COUNT]);
     }
 }
 
@@ -315,6 +318,26 @@ static void ask_all(struct inquiry *inquiry)
         2 * (inquiry->count - there) > inquiry->count ? WATCH_LEADER_UNKNOWN : WATCH_LEADER_NONE;
 }
 
+/* The kernel answers even for a daemon that gets no processor, or that listens elsewhere. That our
+ * own daemon hears the leader would prove nothing, because Raft may have a network of its own. */
+static bool reaches_leader(const struct inquiry *inquiry)
+{
+    struct watch_server door = inquiry->watcher->server;
+
+    for (uint32_t i = 0; i < inquiry->count; i++) {
+        const struct peer *peer = &inquiry->peers[i];
+
+        if (text_equal(peer->name, inquiry->watcher->leader)) {
+            int error;
+
+            memcpy(door.port, peer->doors[DOOR_API].port, sizeof door.port);
+            end_knock(begin_knock(&door, &error), clock_boot_ms() + WATCH_KNOCK_MS, &error);
+            return error == 0 || error == ECONNREFUSED;
+        }
+    }
+    return false;
+}
+
 void watch_ask_members(struct watcher *watcher, struct watch_look *look)
 {
     struct inquiry *inquiry = calloc(1, sizeof *inquiry);
@@ -327,6 +350,9 @@ void watch_ask_members(struct watcher *watcher, struct watch_look *look)
         !ask_api_of(inquiry, watcher->informant)) {
         watcher->informant[0] = '\0';
         ask_all(inquiry);
+    }
+    if (look->way == WATCH_WAY_SILENT && look->leader == WATCH_LEADER_THERE) {
+        look->leader_answers = reaches_leader(inquiry);
     }
     look->has_daemon = inquiry->daemon_answers;
     free(inquiry);

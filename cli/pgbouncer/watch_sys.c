@@ -163,7 +163,7 @@ static void print_why(
     } else {
         text_print(
             why, PORT_FILE_WHY_SIZE, "it could not %s the leader %s: %s",
-            look->way == WATCH_WAY_UNREACHED ? "reach" : "log in at", watcher->leader,
+            look->way == WATCH_WAY_REFUSED ? "log in at" : "reach", watcher->leader,
             watcher->trouble.text);
     }
 }
@@ -201,6 +201,11 @@ static void take_turn(struct loop *loop)
     }
     verify_port(loop);
     look.way = watch_look_at_way(&loop->watcher, loop->watch.is_closed);
+    if (look.way == WATCH_WAY_SILENT) {
+        look.has_traffic = watch_sees_traffic(&loop->watcher);
+    } else {
+        loop->watcher.last_packet[0] = '\0';
+    }
     if (watch_needs_members(look.way)) {
         watch_ask_members(&loop->watcher, &look);
     }

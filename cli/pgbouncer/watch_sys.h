@@ -40,6 +40,7 @@ struct watcher {
     struct watch_server server; /* Where PgBouncer leads, by databases_file. */
     struct err trouble;
     char leader[WATCH_NAME_SIZE];
+    char last_packet[64]; /* When PgBouncer had last heard from a silent server; "": not known. */
 };
 
 /* --- watch_sys.c --- */
@@ -52,6 +53,9 @@ int watch_run(const char *path);
 /* Fills `server`, and `trouble` if the way does not serve. With `is_closed` it also judges the
  * server of a PgBouncer that does not run. */
 enum watch_way watch_look_at_way(struct watcher *watcher, bool is_closed);
+
+/* Whether PgBouncer's open connections have heard from its server since the last call. */
+bool watch_sees_traffic(struct watcher *watcher);
 
 /* Logs in at this server as PgBouncer would. */
 enum watch_way watch_look_at_server(

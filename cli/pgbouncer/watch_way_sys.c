@@ -2,6 +2,7 @@
  * The watcher's look at PgBouncer. While all is well it is one query through PgBouncer, in the pool
  * of auth_query. Only if that fails or waits do the console and a login at the server tell why.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,14 @@
 #include "cli/pgbouncer/auth_login_sys.h"
 #include "cli/pgbouncer/pooling.h"
 #include "cli/pgbouncer/watch_sys.h"
+
+/* Of SHOW SERVERS, from 1.23 on. */
+enum {
+    COLUMN_STATE = 4,
+    COLUMN_ADDRESS,
+    COLUMN_PORT,
+    COLUMN_LAST_PACKET = 10, /* request_time, as 2026-01-31 12:00:00 UTC. */
+};
 
 /* --- Sessions --- */
 
@@ -65,13 +74,9 @@ static enum sql_failure ask_role(struct sql_pq **session, enum watch_way *way, s
     return failure;
 }
 
-/* For a command that answers with a name and a value in each row. "" if it has no such row. */
-static enum sql_failure show(
-    struct watcher *watcher, const char *command, const char *name, const char **value)
+static enum sql_failure ask_console(struct watcher *watcher, const char *command)
 {
     const struct conf_pgbouncer *conf = &watcher->node->file.conf.pgbouncer;
-    const struct sql_result *result;
-    enum sql_failure failure;
     struct err err;
 
     if (watcher->console != NULL && sql_pq_state(watcher->console) == SQL_PQ_DONE) {
@@ -88,9 +93,18 @@ static enum sql_failure show(
         watcher->console = sql_pq_create(
             settings, login_pgbouncer(conf, node_text(conf->hosts->first), port, settings));
     }
+    return ask(&watcher->console, command, &err);
+}
+
+/* For a command that answers with a name and a value in each row. "" if it has no such row. */
+static enum sql_failure show(
+    struct watcher *watcher, const char *command, const char *name, const char **value)
+{
+    const enum sql_failure failure = ask_console(watcher, command);
+    const struct sql_result *result =
+        failure == SQL_FAILURE_NONE ? sql_pq_result(watcher->console) : NULL;
+
     *value = "";
-    failure = ask(&watcher->console, command, &err);
-    result = failure == SQL_FAILURE_NONE ? sql_pq_result(watcher->console) : NULL;
     for (uint32_t row = 0; result != NULL && result->column_count > 1 && row < result->row_count;
          row++) {
         const char *key = sql_cell(result, row, 0);
@@ -163,6 +177,44 @@ static enum status read_server(struct watcher *watcher, struct err *err)
     return status;
 }
 
+static const char *cell(const struct sql_result *result, uint32_t row, uint32_t column)
+{
+    const char *text = column < result->column_count ? sql_cell(result, row, column) : NULL;
+
+    return text == NULL ? "" : text;
+}
+
+/* An open connection alone proves nothing, because it outlasts a cut by up to 15 minutes. */
+bool watch_sees_traffic(struct watcher *watcher)
+{
+    const struct sql_result *servers;
+    const char *newest = "";
+    struct hosts_found found;
+    bool has_grown;
+
+    if (ask_console(watcher, "SHOW SERVERS") != SQL_FAILURE_NONE) {
+        return false;
+    }
+    servers = sql_pq_result(watcher->console);
+    hosts_wait(watcher->server.host, WATCH_KNOCK_MS, &found);
+    for (uint32_t row = 0; row < servers->row_count; row++) {
+        bool is_there = false;
+
+        for (uint32_t i = 0; i < found.count; i++) {
+            is_there =
+                is_there || text_equal(cell(servers, row, COLUMN_ADDRESS), found.addresses[i]);
+        }
+        if (is_there && text_equal(cell(servers, row, COLUMN_PORT), watcher->server.port) &&
+            !text_equal(cell(servers, row, COLUMN_STATE), "new") &&
+            strcmp(cell(servers, row, COLUMN_LAST_PACKET), newest) > 0) {
+            newest = cell(servers, row, COLUMN_LAST_PACKET);
+        }
+    }
+    has_grown = watcher->last_packet[0] != '\0' && strcmp(newest, watcher->last_packet) > 0;
+    text_copy_cut(watcher->last_packet, sizeof watcher->last_packet, newest);
+    return has_grown;
+}
+
 enum watch_way watch_look_at_server(
     const struct watcher *watcher, const struct watch_server *server, struct err *err)
 {
@@ -182,7 +234,7 @@ enum watch_way watch_look_at_server(
     }
     if (address == NULL) {
         (void)ERR(err, IO, "%s", error == 0 ? "its name is not found" : strerror(error));
-        return WATCH_WAY_UNREACHED;
+        return error == ETIMEDOUT ? WATCH_WAY_SILENT : WATCH_WAY_UNREACHED;
     }
     session = pooler_dial_server(
         &node->file.conf.pgbouncer, &node->postgresql.replication, server->host, address,

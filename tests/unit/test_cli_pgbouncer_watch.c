@@ -62,6 +62,24 @@ static void test_a_cause_that_all_nodes_share_closes_nothing(void **state)
     assert_int_equal(closes_after(WATCH_WAY_REFUSED, WATCH_LEADER_THERE, true), NEVER);
 }
 
+static void test_a_time_out_closes_nothing_while_the_leader_gives_signs_of_life(void **state)
+{
+    (void)state;
+    for (int signs = 0; signs < 4; signs++) {
+        struct watch_look look = {
+            .way = WATCH_WAY_SILENT,
+            .leader = WATCH_LEADER_THERE,
+            .leader_answers = (signs & 1) != 0,
+            .has_traffic = (signs & 2) != 0};
+
+        assert_int_equal(
+            until(&(struct watch){.has_served = true}, look, WATCH_CLOSE, 0),
+            signs == 0 ? 10000 : NEVER);
+        look.leader = WATCH_LEADER_ELSEWHERE;
+        assert_int_equal(until(&(struct watch){.has_served = true}, look, WATCH_CLOSE, 0), 10000);
+    }
+}
+
 static void test_a_refused_login_closes_the_port_if_no_daemon_will_mend_it(void **state)
 {
     (void)state;
@@ -165,6 +183,7 @@ int main(void)
         cmocka_unit_test(test_a_way_that_misses_the_leader_closes_the_port_after_ten_seconds),
         cmocka_unit_test(test_a_node_that_is_cut_off_closes_unless_its_server_writes),
         cmocka_unit_test(test_a_cause_that_all_nodes_share_closes_nothing),
+        cmocka_unit_test(test_a_time_out_closes_nothing_while_the_leader_gives_signs_of_life),
         cmocka_unit_test(test_a_refused_login_closes_the_port_if_no_daemon_will_mend_it),
         cmocka_unit_test(test_a_pause_closes_nothing_unless_its_end_would_not_help),
         cmocka_unit_test(test_a_pgbouncer_that_does_not_run_is_left_alone),

@@ -528,7 +528,8 @@ def test_a_boot_with_a_stale_file_closes_the_port_and_lets_the_daemon_start(site
 def test_a_cut_from_the_primary_closes_the_port_whatever_the_user_has_set(site, local):
     node, primary = site.replica(), site.primary()
     node.run("tee", LOCAL_INI, typed=local)
-    site.net.cut_port(primary.name, node.name, 5432)
+    for port in (5432, 8008):
+        site.net.cut_port(primary.name, node.name, port)
     try:
         site.await_closing(node.name, "could not reach the leader")
         site.wait(lambda: "has closed its port" in primary.run("pgbatonctl", "list", ok=None),

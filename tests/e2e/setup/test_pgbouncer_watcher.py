@@ -6,13 +6,15 @@ the real systemd.
 
 import contextlib
 import sys
+import time
 
 import psycopg2
 import pytest
 
+import net
 from empty_machine import SYSTEMCTL, empty_machines, members, read_code, wait_for, wait_until_whole
 from host import PATIENCE
-from lab import ROOT
+from lab import POSTGRES_PORT, REST_PORT, ROOT
 from one_server import finish, sql, succeed
 
 sys.path.append(str(ROOT / "tests/bench"))
@@ -82,6 +84,50 @@ def address(machine):
 def declined_switchover(primary, candidate):
     return primary.run("pgbatonctl", "switchover", "--leader", primary.name, "--candidate",
                        candidate.name, "--scheduled", "now", stdin="n\n")[1]
+
+
+@contextlib.contextmanager
+def in_a_transaction_at_a_crowded_primary(machine, primary):
+    """A kernel whose accept queue is full drops each SYN, and the open connections work."""
+    with connect(machine) as session:
+        session.cursor().execute("SELECT pg_current_xact_id()")
+        net.run("ip", "netns", "exec", primary.net.prefix + primary.name, "iptables", "-w", "-A",
+                "INPUT", "-p", "tcp", "--syn", "--dport", str(POSTGRES_PORT), "-s", address(machine),
+                "-j", "DROP")
+        try:
+            sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename ="
+                         f" 'pgbaton_pooler' AND client_addr = '{address(machine)}'", "postgres")
+            yield session
+        finally:
+            machine.net.heal()
+    wait_for(lambda: writes_through(machine) == address(machine), "write after the overload")
+
+
+def assert_it_stays_open(machine, meanwhile=lambda: None):
+    """For twice the watcher's patience."""
+    end = time.monotonic() + 20
+    while time.monotonic() < end:
+        assert (machine.root / pgbouncers.PORT_FILE).read_text() == ""
+        meanwhile()
+        time.sleep(0.2)
+
+
+def test_a_primary_that_takes_no_new_connections_costs_no_session(nodes):
+    machine, _, primary = nodes
+    with in_a_transaction_at_a_crowded_primary(machine, primary) as session:
+        assert_it_stays_open(machine)
+        assert write(session) == address(machine)
+
+
+@pytest.mark.long
+def test_working_connections_keep_the_port_open_until_they_are_cut_too(nodes):
+    machine, _, primary = nodes
+    with in_a_transaction_at_a_crowded_primary(machine, primary) as session:
+        machine.net.cut_port(primary.name, machine.name, REST_PORT)
+        assert_it_stays_open(machine, lambda: session.cursor().execute("SELECT"))
+        machine.net.cut_port(primary.name, machine.name, POSTGRES_PORT)
+        wait_for(lambda: "could not reach the leader" in
+                 (machine.root / pgbouncers.PORT_FILE).read_text(), "closed port")
 
 
 def test_a_pgbouncer_without_its_daemon_closes_its_port_when_the_primary_changes(nodes):
