@@ -22,19 +22,23 @@ static const char *setting(const struct query *settings, const char *key)
 }
 
 /* PgBouncer has a pool for each role that has used a database. */
-static uint64_t count_places(const struct query *databases, const struct query *pools)
+static uint64_t count_places(
+    const struct query *databases, const struct query *pools, bool with_reserves)
 {
     uint64_t sum = 0;
 
     for (uint32_t row = 0; row < query_row_count(databases); row++) {
         const char *name = pooler_cell(databases, row, "name");
         const uint64_t most = strtoull(pooler_cell(databases, row, "max_connections"), NULL, 10);
+        const uint64_t reserve =
+            with_reserves ? strtoull(pooler_cell(databases, row, "reserve_pool_size"), NULL, 10)
+                          : 0;
         uint64_t places = 0;
 
         for (uint32_t i = 0; i < query_row_count(pools) && !text_equal(name, "pgbouncer"); i++) {
             if (text_equal(pooler_cell(pools, i, "database"), name) &&
                 !text_equal(pooler_cell(pools, i, "user"), POOLER_ROLE)) {
-                places += strtoull(pooler_cell(databases, row, "pool_size"), NULL, 10);
+                places += strtoull(pooler_cell(databases, row, "pool_size"), NULL, 10) + reserve;
             }
         }
         sum += most == 0 ? places : u64_min(places, most);
@@ -55,8 +59,9 @@ static void look_at_sizes(
         most = "100"; /* The daemons give this to PostgreSQL then. */
     }
     if (databases != NULL && pools != NULL) {
-        const uint64_t count =
-            count_places(databases, pools) * (nodes != NULL ? nodes->count : member_count);
+        const uint64_t count = u64_max(
+            count_places(databases, pools, false) * (nodes != NULL ? nodes->count : member_count),
+            count_places(databases, pools, true));
 
         if (count > strtoull(most, NULL, 10)) {
             check_find(

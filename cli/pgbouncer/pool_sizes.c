@@ -18,23 +18,32 @@ static uint64_t count_places(const struct pool_demand *demand)
     return (demand->max_connections - u64_min(demand->max_connections, demand->reserved)) * 4 / 5;
 }
 
+static uint64_t count_free(const struct pool_demand *demand)
+{
+    return count_places(demand) - u64_min(count_places(demand), OWN_SESSIONS * demand->nodes);
+}
+
 struct pool_sizes pool_sizes_choose(const struct pool_demand *demand)
 {
     const uint64_t of_node = count_places(demand) / demand->nodes;
     const uint64_t share = of_node - u64_min(of_node, OWN_SESSIONS);
+    /* What each database can have if all clients come through one node. */
+    const uint64_t of_database = count_free(demand) / demand->databases;
+    const uint64_t most = u64_min(share, of_database);
     struct pool_sizes sizes = {
         .pool = u64_max(1, share / demand->databases),
         .fits = share >= demand->databases,
     };
 
-    if (share > sizes.pool && !demand->has_own_sizes) {
-        sizes.reserve = share - sizes.pool;
-        /* Most often all clients come through one node, so one role cannot fill the server. */
+    if (most > sizes.pool && !demand->has_own_sizes) {
+        sizes.reserve = most - sizes.pool;
+        /* This also holds for a role whose databases are created later. */
         sizes.role_limit = share * demand->nodes;
     }
     sizes.database_limit = sizes.pool + sizes.reserve;
     /* An application that fills its pool in the database of auth_query must not hold logins up. */
-    if (sizes.database_limit == share && !demand->has_own_sizes) {
+    if (!demand->has_own_sizes &&
+        (demand->databases == 1 || sizes.database_limit + AUTH_SESSIONS <= of_database)) {
         sizes.database_limit += AUTH_SESSIONS;
     }
     return sizes;
@@ -97,11 +106,12 @@ void pool_sizes_tell(const struct pool_demand *demand, const char *own_ini, stru
         text_addf(
             out,
             ", and up to %" PRIu64 " to one whose clients wait.\n"
-            "The server has room for one such database on each node. If all %" PRIu64
-            " were busy on all nodes, they would ask for %" PRIu64
-            " connections or more, and PostgreSQL would refuse new ones. To rule that out, put "
+            "All %" PRIu64 " databases can be busy through one node. If they were busy through all "
+            "nodes at once, they would ask for %" PRIu64 " connections, and PostgreSQL has %" PRIu64
+            ". If you spread clients over the nodes, put "
             "reserve_pool_size = 0 into %s, and run this command again",
-            most, demand->databases, most * demand->databases * demand->nodes, own_ini);
+            most, demand->databases, most * demand->databases * demand->nodes,
+            demand->max_connections, own_ini);
     }
     text_add(out, ".\n");
     if (sizes.pool < SMALL_POOL) {

@@ -1,9 +1,10 @@
 /*
  * cli/pgbouncer/pool_sizes.h - divides max_connections among the pools of all nodes. Pure.
  *
- * PgBouncer has no limit for all its databases together. So each database gets a pool, and these
- * pools fit into the server at once. A database whose clients wait may also take a reserve, up to
- * the whole share of its node. The reserves do not all fit at once, and pool_sizes_tell() says so.
+ * PgBouncer has no limit for all its databases together. So each database gets a pool, and the
+ * pools of all nodes fit into four fifths of the server at once. A database whose clients wait may
+ * also take a reserve. Clients usually all come through one node, so the pools and reserves of one
+ * node fit there too. Those of several nodes may not, and pool_sizes_tell() says so.
  */
 #ifndef PGBATON_CLI_PGBOUNCER_POOL_SIZES_H
 #define PGBATON_CLI_PGBOUNCER_POOL_SIZES_H

@@ -18,16 +18,34 @@ static const char *tell(const struct pool_demand *demand)
     return bytes;
 }
 
-static void test_a_busy_database_may_take_the_share_of_its_node(void **state)
+static void test_a_busy_database_may_take_a_reserve(void **state)
 {
     const struct pool_sizes sizes = pool_sizes_choose(&eight);
 
     (void)state;
     assert_true(sizes.fits);
     assert_int_equal(sizes.pool, 2);
-    assert_int_equal(sizes.reserve, 20);
+    assert_int_equal(sizes.reserve, 6);
     assert_int_equal(sizes.role_limit, 66);
-    assert_non_null(strstr(tell(&eight), "ask for 528 connections"));
+    assert_non_null(strstr(tell(&eight), "ask for 192 connections"));
+}
+
+static void test_the_pools_and_reserves_of_one_node_fit_into_four_fifths(void **state)
+{
+    (void)state;
+    for (uint64_t count = 0; count < (uint64_t)5 * 40 * 30; count++) {
+        const struct pool_demand demand = {
+            .max_connections = 50 + 37 * (count / 200),
+            .reserved = 3,
+            .nodes = 1 + count % 5,
+            .databases = 1 + count / 5 % 40};
+        const struct pool_sizes sizes = pool_sizes_choose(&demand);
+        /* Several roles can fill a database up to its limit. Each node has three own sessions. */
+        const uint64_t taken = sizes.database_limit * demand.databases + 3 * demand.nodes;
+
+        assert_true(sizes.database_limit >= sizes.pool + sizes.reserve);
+        assert_true(!sizes.fits || taken * 5 <= demand.max_connections * 4);
+    }
 }
 
 static void test_one_database_or_sizes_of_the_user_get_no_reserve(void **state)
@@ -74,7 +92,8 @@ static void test_the_advised_max_connections_ends_the_warning(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_busy_database_may_take_the_share_of_its_node),
+        cmocka_unit_test(test_a_busy_database_may_take_a_reserve),
+        cmocka_unit_test(test_the_pools_and_reserves_of_one_node_fit_into_four_fifths),
         cmocka_unit_test(test_one_database_or_sizes_of_the_user_get_no_reserve),
         cmocka_unit_test(test_the_advised_max_connections_ends_the_warning),
     };

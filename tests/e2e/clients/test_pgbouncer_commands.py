@@ -116,20 +116,44 @@ def make_site():
         yield site
 
 
-def test_one_busy_database_takes_what_the_idle_ones_leave(site):
-    """Each session keeps its transaction open, and so its connection to the server."""
+def test_all_databases_can_be_busy_through_one_node_and_direct_logins_still_work(site):
+    """Each client waits for a lock, and so keeps its connection to the server."""
     said = site.ctl("pgbouncer enable --check")
-    assert "up to 2 connections to each database" in said and "up to 22 to one" in said
+    assert "up to 2 connections to each database" in said and "up to 8 to one" in said
     assert re.search("Warning: pools of 2 are small.*max_connections=200", said)
-    with contextlib.ExitStack() as stack, futures.ThreadPoolExecutor(1) as pool:
-        def open_transactions():
-            for database in ["app0"] * 22 + DATABASES[1:]:
-                session = stack.enter_context(contextlib.closing(site.connect("n1", database)))
-                session.cursor().execute("SELECT")
+    host = site.primary().name
+    blocked = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'"
 
-        pool.submit(open_transactions).result(PATIENCE)
-        assert "pooler_pools_too_large" not in site.findings("n1")
-    assert site.sql("SHOW max_connections") == "100"
+    def work(session):
+        session.cursor().execute("SELECT pg_advisory_xact_lock_shared(1)")
+        session.commit()
+
+    def check():
+        return site.first.run("pgbatonctl", "check", "-f", "json")[1]
+
+    with contextlib.ExitStack() as stack, futures.ThreadPoolExecutor(14 * len(DATABASES)) as pool, \
+            contextlib.ExitStack() as locks:
+        sessions = [stack.enter_context(contextlib.closing(site.connect("n1", database)))
+                    for database in DATABASES * 14]
+        for database in DATABASES:
+            holder = locks.enter_context(contextlib.closing(site.connect(host, database, port=5432)))
+            holder.cursor().execute("SELECT pg_advisory_xact_lock(1)")
+        clients = [pool.submit(work, session) for session in sessions]
+        wait_for(lambda: site.sql(blocked) == str(8 * len(DATABASES)), "full pools and reserves")
+        for _ in range(11):
+            locks.enter_context(contextlib.closing(site.connect(host, port=5432)))
+        assert "pooler_pools_too_large" not in check()
+        assert site.sql(blocked) == str(8 * len(DATABASES))
+    assert [client.exception() for client in clients if client.exception()] == []
+
+    def with_sizes(lines):
+        succeed(site.first, f"echo 'server_connect_timeout = {PATIENCE}\n{lines}' >{LOCAL_INI}")
+        site.console("n1", "RELOAD")
+        return check()
+
+    assert "pooler_pools_too_large" in with_sizes("reserve_pool_size = 20\nmax_db_connections = 24")
+    assert "pooler_pools_too_large" not in with_sizes("")
+    site.console("n1", "RECONNECT")
 
 
 def test_no_client_gets_the_statement_or_the_settings_of_another(site):
