@@ -674,6 +674,11 @@ enum status sql_query(
     return STATUS_OK;
 }
 
+uint32_t sql_queue_room(const struct sql *sql)
+{
+    return SQL_QUEUE_MAX - sql->queue_count;
+}
+
 enum status sql_query_secret(
     struct sql *sql, const char *text, uint32_t timeout_ms, sql_callback *callback, void *owner,
     struct err *err)

@@ -59,7 +59,7 @@ struct sql_events {
 typedef void sql_callback(void *owner, const struct sql_result *result);
 
 /* How many queries may wait or run. One more is refused. */
-#define SQL_QUEUE_MAX 16
+#define SQL_QUEUE_MAX 64
 
 /*
  * Copies the settings and begins to connect. The status is INVALID if there are too many settings,
@@ -85,6 +85,9 @@ MUST_CHECK enum status sql_query(
 MUST_CHECK enum status sql_query_secret(
     struct sql *sql, const char *text, uint32_t timeout_ms, sql_callback *callback, void *owner,
     struct err *err);
+
+/* How many more queries the queue takes now. */
+uint32_t sql_queue_room(const struct sql *sql);
 
 /* Connects again with the same settings. Call it only after events->failed, or from inside it. */
 void sql_reconnect(struct sql *sql);

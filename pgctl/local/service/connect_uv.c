@@ -37,6 +37,8 @@
 
 #define WARN_AGAIN_MS 60000
 
+#define ACTION_QUERIES 16 /* Places in the queue of the watch that monitors leave free. */
+
 LOCAL_STATE(watcher);
 
 #define OWN_MAX 8
@@ -298,6 +300,11 @@ bool watch_ask(struct local *local, const char *query, sql_callback *answer)
 {
     struct err err;
 
+    /* An action fails if its query is refused, and a failed promotion costs the grant. */
+    if (sql_queue_room(local->watch) <= ACTION_QUERIES) {
+        log_debug("a monitor waits, because too many queries are waiting already");
+        return false;
+    }
     if (sql_query(local->watch, query, LOCAL_QUERY_MS, answer, local, &err) != STATUS_OK) {
         log_debug("%s", err.text);
         return false;
