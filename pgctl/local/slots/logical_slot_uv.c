@@ -123,10 +123,8 @@ static void keep_mark(struct local *local, struct logical_slot *slot)
     }
 }
 
-/* The copy has moved. Where is its catalogue now? */
-static void judge(struct local *local, struct logical_slot *slot, const char *xmin)
+static void judge(struct local *local, struct logical_slot *slot)
 {
-    slot->here.catalog_xmin = xmin == NULL ? 0 : (uint32_t)strtoul(xmin, NULL, 10);
     if (slot->barrier == 0) {
         slot->is_ready = false; /* It is not known yet, and what was noted still counts. */
         text_copy_cut(slot->why, sizeof slot->why, waits_for_feedback);
@@ -180,7 +178,10 @@ static void on_statement(void *owner, const struct sql_result *result)
             "changes",
             slot->name);
     } else if (result->row_count == 1) {
-        judge(local, slot, sql_cell(result, 0, 0));
+        const char *xmin = sql_cell(result, 0, 0); /* The copy has moved. */
+
+        slot->here.catalog_xmin = xmin == NULL ? 0 : (uint32_t)strtoul(xmin, NULL, 10);
+        judge(local, slot);
     }
     local->logical->at++;
     logical_next_slot(local);
@@ -345,6 +346,14 @@ static bool is_moved(const struct local *local, const struct logical_slot *slot)
            (logical_is_ready(slot) && slot->here.confirmed_lsn >= slot->there.confirmed_lsn);
 }
 
+/* Each start and each new primary brings a new barrier. A copy that was ready before and has passed
+ * it needs no move, which would cost a login in its database. */
+static bool is_still_ready(const struct local *local, const struct logical_slot *slot)
+{
+    return !slot->here.is_unready && slot->here.confirmed_lsn <= local->facts.replayed_lsn &&
+           slot->barrier != 0 && slot_xid_reaches(slot->here.catalog_xmin, slot->barrier);
+}
+
 /* The physical slot has kept all WAL that the copy needs, and this replica has come to where the
  * subscriber is. */
 static void look_at_copy(const struct local *local, struct logical_slot *slot)
@@ -497,6 +506,9 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
         slot->is_ready = false;
         slot->mark = LOGICAL_MARK_UNKNOWN;
         return place(local, true);
+    }
+    if (!slot->is_ready && is_still_ready(local, slot)) {
+        judge(local, slot);
     }
     return !is_moved(local, slot) && move(local, slot);
 }
