@@ -4,6 +4,7 @@
 #include "base/name.h"
 #include "ha/ha_impl.h"
 #include "ha/leave.h"
+#include "ha/report/leaderless.h"
 
 static uint64_t find_only_voter(const struct ha *ha)
 {
@@ -87,6 +88,21 @@ static void add_emptied_primary(const struct ha *ha, struct text *out)
     }
 }
 
+/* Ends where the command is to follow. */
+static void add_missing_votes(const struct ha *ha, struct text *out)
+{
+    text_add(out, "a majority of the members runs, but there is no quorum");
+    if (!leaderless_has_member_down(ha)) {
+        text_add(out, ", because too many voters have lost their Raft store: ");
+        return;
+    }
+    /* The log of this node may still count votes that were given up since. */
+    if (!leaderless_has_majority(ha)) {
+        text_add(out, ", because too many voters are down or have lost their Raft store");
+    }
+    text_add(out, ": start the nodes that are down; if these are lost, ");
+}
+
 bool alone_explain_wait(const struct ha *ha, struct text *out)
 {
     const uint64_t awaited = era_find_awaited(ha);
@@ -107,12 +123,21 @@ bool alone_explain_wait(const struct ha *ha, struct text *out)
             out,
             ", which alone has a vote and may have the newest commits: start it; if it is lost, %s",
             era_needs_failover(ha) ? "" : "start the other nodes that are left, or ");
-    } else if (era_needs_failover(ha)) {
-        text_add(
-            out, "a majority of the members runs, but there is no quorum, because the votes are "
-                 "with nodes that are down: start the nodes that are down; if these are lost, ");
-    } else {
+    } else if (!era_needs_failover(ha)) {
         return false;
+    } else if (leaderless_waits_for_disks(ha)) {
+        text_add(
+            out, "a majority of the voters is running, but cannot elect a leader, because their "
+                 "disks are too slow, hung or full: fix the disks that hold raft.data_dir; a "
+                 "failover would need the same disks");
+        return true;
+    } else if (leaderless_has_majority(ha) && !leaderless_has_member_down(ha)) {
+        text_add(
+            out, "all nodes are running, but they have not elected a leader: check their logs, "
+                 "the disks that hold raft.data_dir, and the network between them");
+        return true;
+    } else {
+        add_missing_votes(ha, out);
     }
     add_advice(ha, era_needs_failover(ha), out);
     add_emptied_primary(ha, out);

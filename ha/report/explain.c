@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/ha_impl.h"
+#include "ha/report/leaderless.h"
 
 #define REGAIN_MAJORITY                                                                     \
     "start the nodes that are down, or repair the network; if they are lost for good, see " \
@@ -69,7 +70,7 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
         return "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME
                " recover\" on the node with the newest data";
     }
-    if (era_is_electing(ha)) {
+    if (leaderless_has_majority(ha) && (era_is_electing(ha) || ha_some_epoch_served(ha))) {
         return "a majority of the voters is connected, and is electing a leader: if this lasts, "
                "look at the disks of their raft.data_dir, because each vote waits for one";
     }

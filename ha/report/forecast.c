@@ -7,7 +7,9 @@
 #include "base/name.h"
 #include "base/site_help.h"
 #include "base/text.h"
+#include "ha/findings/operation.h"
 #include "ha/ha_impl.h"
+#include "ha/report/leaderless.h"
 #include "ha/sync_proof.h"
 #include "pgctl/standby_name.h"
 
@@ -243,6 +245,9 @@ static bool find_obstacle(
         forecast->help = "start the nodes that are down";
     } else if (!keeps_majority(forecast)) {
         forecast->help = explain_votes(ha, site, forecast, &reason);
+    } else if (era_needs_failover(ha) && leaderless_waits_for_disks(ha)) {
+        text_add(&reason, "the voters cannot elect a leader, because of their disks");
+        forecast->help = "fix the disks that hold raft.data_dir";
     } else if (forecast->successor == 0) {
         forecast->help = explain_nearest(ha, site, input, nearest, &reason);
     }
@@ -371,6 +376,11 @@ static void describe(const struct ha *ha, const char *site, struct forecast *for
     }
 }
 
+static bool is_stopped(const struct ha_status *status)
+{
+    return status->run == PG_RUN_STOPPED || status->run == PG_RUN_DYING;
+}
+
 /* The log names the last primary until a majority decides on the next one. */
 static bool has_primary(const struct ha *ha)
 {
@@ -378,7 +388,42 @@ static bool has_primary(const struct ha *ha)
     const struct ha_status *status = ha_known_status(ha, node);
 
     return ha->cluster.phase == CLUSTER_SERVING && status != NULL &&
-           ha_silent_ms(ha, node) < ha_ttl(ha) && status->suspension.state != HA_SUSPENSION_FROZEN;
+           ha_silent_ms(ha, node) < ha_ttl(ha) &&
+           status->suspension.state != HA_SUSPENSION_FROZEN && !is_stopped(status);
+}
+
+/* A node without a majority cannot tell whether the others are down, or have a primary. */
+static void describe_outage(const struct ha *ha, bool has_majority, struct forecast *forecast)
+{
+    const bool is_standby = ha->cluster.last.standby;
+    const char *role = is_standby ? "standby leader" : "primary";
+    const struct ha_status *last = ha_fresh_status(ha, ha->cluster.last.node);
+    const bool is_out =
+        last != NULL && (is_stopped(last) || last->suspension.state == HA_SUSPENSION_FROZEN);
+    struct text out;
+
+    text_init(&out, forecast->text, sizeof forecast->text);
+    if (!ha_some_epoch_served(ha)) {
+        text_addf(&out, "There is no %s yet.", role);
+    } else if (!has_majority) {
+        text_addf(
+            &out, "This node has no quorum and sees no %s%s, unless the other nodes have one.",
+            role, is_standby ? "" : ". Writes have stopped");
+        text_add(&out, " Start the nodes that are down, or repair the network.");
+        forecast->help = "start the nodes that are down, or repair the network";
+    } else if (ha->cluster.phase == CLUSTER_SERVING && !is_out) {
+        text_addf(
+            &out, "This node cannot reach the %s %s, and knows of no other.", role,
+            ha_name(ha, ha->cluster.last.node));
+    } else {
+        text_addf(&out, "There is no %s%s.", role, is_standby ? "" : ", and writes have stopped");
+        if (ha->cluster.pause_index != 0 && ha_find_operation(ha).kind[0] == '\0') {
+            text_add(
+                &out, " The cluster is paused, so there is no automatic failover. Start "
+                      "PostgreSQL again, or run `" CTL_NAME " resume`.");
+            forecast->help = "start PostgreSQL again, or run `" CTL_NAME " resume`";
+        }
+    }
 }
 
 /* With failsafe_mode the primary needs no majority while all nodes with PostgreSQL answer it. */
@@ -464,10 +509,8 @@ static void foresee(const struct ha *ha, const char *site, struct forecast *fore
     judge_candidates(
         ha, serves ? keeps_majority(forecast) : has_majority, serves ? chosen : 0, forecast);
     if (!serves) {
-        text_copy_cut(
-            forecast->text, sizeof forecast->text,
-            ha->cluster.phase == CLUSTER_SERVING ? "No node is known to serve as primary now."
-                                                 : "No node is primary now.");
+        describe_outage(ha, has_majority, forecast);
+        forecast->help = site == NULL ? forecast->help : ""; /* It is no advice for that site. */
         return;
     }
     if (!is_lost(ha, site, forecast->primary)) {

@@ -46,7 +46,7 @@ struct forecast {
     uint32_t voters_left;          /* They are heard, stay, and are not lost. */
     uint32_t nodes_may_fail;       /* This many more voters may fail, and a majority is left. */
     char reason[HA_WHY_SIZE];      /* Why no node takes over, or "". */
-    const char *help;              /* What helps against that, or "". */
+    const char *help;              /* What helps against that or an outage, or "". */
     char text[FORECAST_TEXT_SIZE]; /* The answer, in whole sentences. */
     uint32_t count;
     struct forecast_candidate candidates[CLUSTER_MEMBERS_MAX]; /* No witness, and no primary. */

@@ -17,6 +17,8 @@
 #define FRESH_MIN_MS 2000
 #define FRESH_MAX_MS 5000
 
+#define LATE_STATUS_MS 1200
+
 const char *ha_replication_state(bool streaming, bool restores_wal)
 {
     if (streaming) {
@@ -129,6 +131,19 @@ static bool has_other_server(const struct ha *ha, uint64_t id)
     return false;
 }
 
+/* A failover can take less time than a status stays fresh. The last word of the lost primary, that
+ * it runs, is out of date as soon as another node has the grant. */
+static bool was_replaced_unheard(const struct ha *ha, const struct ha_peer *peer, uint64_t now_ms)
+{
+    /* A standby leader keeps running through a switchover, so only its silence shows a loss. */
+    const bool led = peer->status.writable || (peer->status.role == HA_ROLE_STANDBY_LEADER &&
+                                               time_since(now_ms, peer->heard_ms) > LATE_STATUS_MS);
+
+    return led && peer->status.run == PG_RUN_UP && peer->id != ha->self &&
+           peer->id != ha->cluster.last.node && peer->heard_ms < ha->log.granted_ms &&
+           ha->cluster.last.wall_ms >= ha->settings.start_wall_ms;
+}
+
 static void fill_member(
     const struct ha *ha, uint64_t id, uint64_t now_ms, struct ha_member_view *view)
 {
@@ -155,7 +170,8 @@ static void fill_member(
             view->known = true;
             view->heard_ago_ms = time_since(now_ms, peer->heard_ms);
             view->fresh =
-                view->heard_ago_ms <= u64_min(u64_max(ha_ttl(ha), FRESH_MIN_MS), FRESH_MAX_MS);
+                view->heard_ago_ms <= u64_min(u64_max(ha_ttl(ha), FRESH_MIN_MS), FRESH_MAX_MS) &&
+                !was_replaced_unheard(ha, peer, now_ms);
             view->status = peer->status;
             if (member == NULL) {
                 view->member = peer->status.member;

@@ -1,0 +1,143 @@
+/* What the views say in an outage: no advice without evidence, and no promise of a primary that is
+ * gone. */
+#include "tests/lib/ha_lab.h"
+
+#include <string.h>
+
+#include "ha/ha_impl.h"
+#include "ha/report/view.h"
+
+#define TTL_MS  UINT64_C(2000)
+#define PRIMARY 1
+
+static struct lab *lab;
+
+static int set_up(void **state)
+{
+    (void)state;
+    lab = lab_new(3);
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run(lab, TTL_MS);
+    assert_int_equal(lab_primary(lab), PRIMARY);
+    return 0;
+}
+
+static const struct ha_view *view_of(uint64_t id)
+{
+    static struct ha_view view;
+
+    ha_view(lab_node(lab, id)->ha, lab->now_ms, &view);
+    return &view;
+}
+
+static void assert_says(const char *text, const char *part)
+{
+    if (strstr(text, part) == NULL) {
+        fail_msg("\"%s\" lacks \"%s\"", text, part);
+    }
+}
+
+static void assert_advises_no_failover(const char *text)
+{
+    assert_null(strstr(text, "nodes that are down"));
+    assert_null(strstr(text, "--candidate"));
+}
+
+/* The leader has stepped down, and no other one is elected. */
+static void lose_leader(void)
+{
+    lab->log_stalled = true;
+    lab->leader = 0;
+}
+
+static void test_voters_that_wait_for_their_disks_are_not_said_to_be_down(void **state)
+{
+    (void)state;
+    lose_leader();
+    lab->term++;
+    lab_run(lab, 12000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_says(view_of(id)->problem, "their disks are too slow");
+        assert_advises_no_failover(view_of(id)->problem);
+        assert_int_equal(view_of(id)->forecast.state, FORECAST_NONE);
+        assert_says(view_of(id)->forecast.text, "because of their disks");
+    }
+}
+
+static void test_slow_disks_are_the_cause_even_if_a_minority_is_down(void **state)
+{
+    (void)state;
+    lab_power_off(lab, PRIMARY);
+    lose_leader();
+    lab->term++;
+    lab_run(lab, 12000);
+    assert_says(view_of(2)->problem, "their disks are too slow");
+    assert_advises_no_failover(view_of(2)->problem);
+}
+
+static void test_no_cause_is_named_without_evidence(void **state)
+{
+    (void)state;
+    lose_leader();
+    lab_run(lab, 12000);
+    assert_says(view_of(2)->problem, "all nodes are running, but they have not elected a leader");
+    assert_advises_no_failover(view_of(2)->problem);
+    lab_power_off(lab, PRIMARY);
+    lab_run(lab, 3 * TTL_MS);
+    assert_says(view_of(2)->problem, "there is no quorum: start the nodes that are down");
+}
+
+static void test_a_primary_that_was_stopped_for_lack_of_a_quorum_has_no_forecast(void **state)
+{
+    const struct forecast *forecast;
+
+    (void)state;
+    lab_power_off(lab, 2);
+    lab_power_off(lab, 3);
+    for (int i = 0; i < 10; i++) { /* It is frozen at first. */
+        lab_run(lab, 2 * TTL_MS);
+        forecast = &view_of(PRIMARY)->forecast;
+        assert_int_equal(forecast->state, FORECAST_NO_PRIMARY);
+        assert_says(forecast->text, "sees no primary. Writes have stopped");
+        assert_says(forecast->text, "Start the nodes that are down");
+    }
+    assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.run, PG_RUN_STOPPED);
+}
+
+static void test_a_lost_primary_does_not_run_beside_its_successor(void **state)
+{
+    (void)state;
+    lab_power_off(lab, PRIMARY);
+    /* The daemon's view would take its last status for fresh for 5 s. */
+    lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    lab_node(lab, 2)->ha->cluster.ttl_ms = 5000;
+    assert_true(view_of(2)->members[0].heard_ago_ms < 5000);
+    assert_false(view_of(2)->members[0].fresh);
+    assert_true(view_of(2)->members[2].fresh);
+}
+
+static void test_the_old_primary_stays_visible_through_a_switchover(void **state)
+{
+    (void)state;
+    lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
+    for (uint64_t end_ms = lab->now_ms + 2 * TTL_MS; lab->now_ms < end_ms; lab_step(lab)) {
+        assert_true(view_of(3)->members[0].fresh);
+    }
+    assert_int_equal(lab_primary(lab), 2);
+}
+
+#define TEST(name) cmocka_unit_test_setup(name, set_up)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_voters_that_wait_for_their_disks_are_not_said_to_be_down),
+        TEST(test_slow_disks_are_the_cause_even_if_a_minority_is_down),
+        TEST(test_no_cause_is_named_without_evidence),
+        TEST(test_a_primary_that_was_stopped_for_lack_of_a_quorum_has_no_forecast),
+        TEST(test_a_lost_primary_does_not_run_beside_its_successor),
+        TEST(test_the_old_primary_stays_visible_through_a_switchover),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
