@@ -76,7 +76,15 @@ static const struct node *find_twin(
     return other;
 }
 
-/* Adds the keys of `root` that `other` lacks, and with `values_count` those whose values differ. */
+static bool is_paused(const struct node *config)
+{
+    bool value = false;
+
+    return node_bool(tree_child(config, "pause"), &value) && value;
+}
+
+/* Adds the keys of `root` that `other` lacks, and with `values_count` those whose values differ.
+ * Everybody may read the events, so no value is added. A pause has words of its own. */
 static void add_keys(
     const struct node *root, const struct node *other, bool values_count, uint32_t *count,
     struct text *out)
@@ -93,6 +101,9 @@ static void add_keys(
             continue;
         }
         walk.skip = true;
+        if (walk.node == tree_child(root, "pause") && is_paused(root) != is_paused(other)) {
+            continue;
+        }
         if ((twin == NULL || (values_count && !tree_equal(walk.node, twin))) &&
             ++*count <= KEYS_NAMED) {
             tree_path(walk.node, path);
@@ -105,19 +116,26 @@ void calls_record_config(
     struct exchange *exchange, uint64_t id, const struct node *before, const struct node *wanted)
 {
     const struct show show = calls_look(exchange->api);
-    char sentence[KEYS_NAMED * (TREE_PATH_MAX + 2) + 100];
+    const bool turns_pause = is_paused(before) != is_paused(wanted);
+    char keys[KEYS_NAMED * (TREE_PATH_MAX + 2) + 32];
+    char sentence[sizeof keys + 100];
     uint32_t count = 0;
     struct text text;
 
-    text_init(&text, sentence, sizeof sentence);
-    text_add(&text, "the configuration (");
+    text_init(&text, keys, sizeof keys);
     add_keys(wanted, before, true, &count, &text);
     add_keys(before, wanted, false, &count, &text);
     if (count > KEYS_NAMED) {
         text_addf(&text, " and %u more", count - KEYS_NAMED);
     }
-    text_add(&text, ") was changed");
-    if (show.raft->events != NULL && count > 0) {
+    text_init(&text, sentence, sizeof sentence);
+    if (turns_pause) {
+        text_addf(&text, "the cluster was %s", is_paused(wanted) ? "paused" : "resumed");
+    }
+    if (count > 0) {
+        text_addf(&text, "%sthe configuration (%s) was changed", turns_pause ? " and " : "", keys);
+    }
+    if (show.raft->events != NULL && text.length > 0) {
         show.raft->events->asked = make_note(exchange, &show, EVENT_CONFIG, id, sentence);
     }
 }

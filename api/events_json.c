@@ -352,12 +352,13 @@ json_t *events_make_change(const struct show *show, const struct event_change *c
     story_add_title(change, kinds, begin(&sentence));
     event = make_event((struct heading){
         .kind = is_open ? EVENT_NO_PRIMARY : "change",
-        .wall_ms = story_since_wall_ms(change),
+        .wall_ms = story_wall_ms(change),
         .epoch = is_open ? show->view->cluster->epoch : change->head.id,
         .node = is_open ? change->from : change->to,
         .duration = integer(story_duration_ms(change)),
         .text = sentence.data,
     });
+    put(event, "since_ms", integer(story_since_wall_ms(change)));
     put(event, "ongoing", json_boolean(is_open));
     put(event, "from", string(change->from));
     put(event, "from_epoch", integer(change->from_epoch));
@@ -394,7 +395,8 @@ json_t *events_make_change(const struct show *show, const struct event_change *c
 /* A change that no node has recorded, because all ran an older version. The log tells a little. */
 static json_t *make_unrecorded(const struct cluster_grant *from, const struct cluster_grant *grant)
 {
-    static const char *const unknown[] = {"planned", "asked_by", "loss", "duration_is_minimum"};
+    static const char *const unknown[] = {
+        "planned", "asked_by", "loss", "since_ms", "duration_is_minimum"};
     struct sentence sentence;
     json_t *event;
 

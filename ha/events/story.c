@@ -4,6 +4,7 @@
 
 #include "base/amount.h"
 #include "base/assert.h"
+#include "base/number.h"
 #include "base/time.h"
 #include "base/when.h"
 
@@ -53,6 +54,17 @@ uint64_t story_duration_ms(const struct event_change *change)
 {
     return time_add(
         time_add(change->outage.duration_ms, change->testimony.earlier_ms), change->wait.ms);
+}
+
+/* The replay before a promotion may end long after the grant. */
+uint64_t story_wall_ms(const struct event_change *change)
+{
+    const struct event_outage *outage = &change->outage;
+
+    return change->head.id == 0
+               ? story_since_wall_ms(change)
+               : u64_max(
+                     change->head.wall_ms, time_add(outage->since_wall_ms, outage->duration_ms));
 }
 
 bool story_is_minimum(const struct event_change *change)

@@ -19,6 +19,9 @@ bool story_is_planned(const struct event_change *change);
 uint64_t story_since_wall_ms(const struct event_change *change);
 uint64_t story_duration_ms(const struct event_change *change);
 
+/* When the new primary took over. For a change that is still open, when writes stopped. */
+uint64_t story_wall_ms(const struct event_change *change);
+
 /* True if nobody has seen the beginning or the end, so that it may have lasted longer ... */
 bool story_is_minimum(const struct event_change *change);
 /* ... but no longer than this; 0: there is no such bound. */
