@@ -58,17 +58,35 @@ function copyAttributes(shown, wanted) {
     }
 }
 
+/** @param {Node | undefined} node */
+function keyOf(node) {
+    return node instanceof Element ? node.getAttribute("data-key") : null;
+}
+
 /**
- * Changes only what differs, so that a selected command and the focus survive an update.
+ * Changes only what differs, so that a selected command and the focus survive an update. An element
+ * with a data-key stays the same element when others appear before it.
  * @param {Element} shown
  * @param {Element} wanted
  */
 function patch(shown, wanted) {
     const children = [...wanted.childNodes];
+    const keys = new Set(children.map(keyOf));
+    for (const gone of [...shown.children].filter((old) => keyOf(old) !== null && !keys.has(keyOf(old)))) {
+        gone.remove();
+    }
     children.forEach((child, index) => {
+        const key = keyOf(child);
+        const twin = key !== null && [...shown.childNodes].slice(index).find((other) => keyOf(other) === key);
+        if (twin) {
+            /* Moving an element takes its focus, so the ones in its way move instead. */
+            while (shown.childNodes[index] !== twin) {
+                shown.append(shown.childNodes[index]);
+            }
+        }
         const old = shown.childNodes[index];
-        if (!old) {
-            shown.append(child);
+        if (!old || keyOf(old) !== key) {
+            shown.insertBefore(child, old ?? null);
         } else if (old instanceof Element && child instanceof Element && old.tagName === child.tagName) {
             copyAttributes(old, child);
             patch(old, child);
@@ -96,12 +114,14 @@ export function show(id, children) {
 }
 
 /**
- * A sentence of the daemon. It has its commands between backticks.
+ * A sentence of the daemon, which has its commands between backticks. A name may have backticks too,
+ * so none is dropped, and nothing inside a quoted name looks like a command.
  * @param {string} text
  */
 export function sentence(text) {
-    const pieces = text.split(/`([^`]+)`/);
-    return pieces.map((piece, index) => (index % 2 === 1 ? html("code", "", piece) : piece));
+    return text.split(/("[^"]*"|`[^`]+`)/).flatMap((piece, index) => (index % 2 === 1 && piece.startsWith("`")
+        ? [html("span", "tick", "`"), html("code", "", piece.slice(1, -1)), html("span", "tick", "`")]
+        : [piece]));
 }
 
 /** @typedef {"good" | "busy" | "warning" | "wrong"} Level */

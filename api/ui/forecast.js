@@ -39,10 +39,10 @@ function figures(forecast, isStandby) {
     const { successor, bytes_at_risk: atRisk, unarchived_bytes: unarchived } = forecast;
     const mayLose = Boolean(successor) && !isStandby;
     return html("dl", "figures",
-        figure("takes over", successor ?? "nobody", !successor),
+        figure("next primary", successor ?? "none", !successor),
         figure("WAL at risk", mayLose && atRisk !== null ? bytes(atRisk) : "–", mayLose && Boolean(atRisk)),
-        figure("votes to spare", `${forecast.nodes_may_fail} of ${forecast.voters}`, forecast.nodes_may_fail === 0),
-        forecast.slow_replay && figure("replays first", duration(forecast.replay_ms), true),
+        figure("voters that may fail", `${forecast.nodes_may_fail} of ${forecast.voters}`, forecast.nodes_may_fail === 0),
+        forecast.slow_replay && figure("replay time", duration(forecast.replay_ms), true),
         forecast.slots_at_risk && figure("logical slots", "at risk", true),
         Boolean(unarchived) && figure("not archived", bytes(unarchived ?? 0), (unarchived ?? 0) >= BACKLOG_BYTES));
 }
@@ -58,13 +58,13 @@ function moment(stamp) {
  */
 function reach({ windows, verified, restorable_since: since }) {
     if (!windows) {
-        return [figure("back to", moment(since), false)];
+        return [figure("restorable since", moment(since), false)];
     }
-    const spans = windows.map(({ from, to, open }, index) => figure(index === 0 ? "restores" : "after a gap",
+    const spans = windows.map(({ from, to, open }, index) => figure(index === 0 ? "restorable" : "after a gap",
         open ? `${moment(from)} to the newest archived WAL` : from === to ? `only ${moment(from)}` : `${moment(from)} to ${moment(to)}`,
         !open && index === windows.length - 1));
     return [
-        ...spans.length > 0 ? spans : [figure("restores", "nothing", true)],
+        ...spans.length > 0 ? spans : [figure("restorable", "nothing", true)],
         figure("verified", verified ? moment(verified) : "not yet", false),
     ];
 }
@@ -72,11 +72,11 @@ function reach({ windows, verified, restorable_since: since }) {
 /** @param {Cluster} cluster */
 function drawBackup({ backup }) {
     return backup ? [html("h2", "", "Backups"), html("dl", "lines",
-        figure("last", moment(backup.last), false),
+        figure("last backup", moment(backup.last), false),
         ...reach(backup),
-        backup.tested && figure("tested",
+        backup.tested && figure("restore test",
             `${moment(backup.tested.time)}, restored in ${duration(backup.tested.duration_ms)}`, false),
-        backup.running && figure("now", "a backup is being made", false))] : [];
+        backup.running && figure("now", "a backup is running", false))] : [];
 }
 
 /** @param {Cluster} cluster */

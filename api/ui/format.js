@@ -50,6 +50,11 @@ export function counted(count, one, many = `${one}s`) {
     return `${count} ${count === 1 ? one : many}`;
 }
 
+/** @param {string[]} names */
+export function listed(names) {
+    return new Intl.ListFormat("en-GB").format(names);
+}
+
 /** @param {string} text */
 export function capital(text) {
     return text.charAt(0).toUpperCase() + text.slice(1);

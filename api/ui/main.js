@@ -8,7 +8,7 @@ import { drawNodes } from "./nodes.js";
 import { drawPlot, watchPlot } from "./plot.js";
 import { drawNotes, drawProblems, findProblems } from "./problems.js";
 import { drawVerdict, judge, judgeSilence } from "./verdict.js";
-import { readPast, readPresent } from "./views.js";
+import { readEvents, readLag, readPresent } from "./views.js";
 import { drawWork } from "./work.js";
 
 const EVERY_MS = 1000;
@@ -18,15 +18,28 @@ const TITLE_SIGNS = { good: "✓", busy: "…", warning: "⚠", wrong: "✕" };
 
 /** @type {import("./views.js").Present | null} */
 let present = null;
-/** @type {import("./views.js").Past | null} */
-let past = null;
+/** @type {import("./views.js").ClusterEvent[] | null} */
+let events = null;
+/** @type {import("./views.js").Lag | null} */
+let lag = null;
+/** Why the last reading failed. The page keeps what it has read before. */
+const failures = { events: "", lag: "" };
 let pastReadMs = -Infinity;
 let headline = "";
 
+/**
+ * @param {"events" | "lag"} name
+ * @param {import("./dom.js").Child[] | null} content
+ */
+function showPast(name, content) {
+    const age = content ? " What is shown may be out of date." : "";
+    show(name, [...content ?? [], failures[name] && html("p", "notice", `Could not load the ${name}: ${failures[name]}.${age}`)]);
+}
+
 function drawPast() {
-    if (present && past) {
-        show("lag", drawPlot(past, present.cluster.members.map((member) => member.name)));
-        show("events", drawEvents(past.events, present.state.time_ms));
+    if (present) {
+        showPast("lag", lag && drawPlot(lag, events ?? [], present.cluster.members.map((member) => member.name)));
+        showPast("events", events && drawEvents(events, present.state.time_ms));
     }
 }
 
@@ -50,15 +63,15 @@ function drawPresent(now) {
     const problems = findProblems(cluster);
     part("views").hidden = false;
     show("scope", [cluster.scope]);
-    show("source", [html("span", "live"), `seen from ${state.name} at ${clock(state.time_ms)}`]);
+    show("source", [html("span", "live"), `as seen by ${state.name} at ${clock(state.time_ms)}`]);
     show("nodes", drawNodes(now));
     show("forecast", drawForecast(cluster));
     show("problems", drawProblems(problems));
     show("notes", drawNotes(cluster));
     show("work", drawWork(now));
-    show("about", [`pgbaton ${state.version} · epoch ${state.epoch.number} · times are in your zone, ` +
-        `${Intl.DateTimeFormat().resolvedOptions().timeZone} · this page changes nothing`]);
-    announce(judge(now, problems), problems);
+    show("about", [`pgbaton ${state.version} · epoch ${state.epoch.number} · times are in your time zone, ` +
+        `${Intl.DateTimeFormat().resolvedOptions().timeZone} · this page is read-only`]);
+    announce(judge(now, problems, events ?? []), problems);
 }
 
 async function updatePresent() {
@@ -73,28 +86,32 @@ async function updatePresent() {
     return true;
 }
 
+/** @param {PromiseSettledResult<unknown>} result */
+function whyFailed(result) {
+    return result.status === "rejected" ? String(result.reason?.message ?? result.reason).trim() : "";
+}
+
 async function updatePast() {
-    try {
-        past = await readPast();
-        pastReadMs = performance.now();
-    } catch (error) {
-        past = null;
-        show("lag", []);
-        show("events", [html("p", "quiet", `The events and the lag could not be read: ${error}`)]);
-    }
+    const [newEvents, newLag] = await Promise.allSettled([readEvents(), readLag()]);
+    events = newEvents.status === "fulfilled" ? newEvents.value : events;
+    lag = newLag.status === "fulfilled" ? newLag.value : lag;
+    failures.events = whyFailed(newEvents);
+    failures.lag = whyFailed(newLag);
+    pastReadMs = performance.now();
 }
 
 async function update() {
     try {
-        if (await updatePresent()) {
-            if (!past || performance.now() - pastReadMs >= PAST_EVERY_MS) {
+        if (await updatePresent() && present) {
+            if (performance.now() - pastReadMs >= PAST_EVERY_MS) {
                 await updatePast();
+                drawPresent(present); /* The headline tells of the last failover. */
             }
             drawPast();
         }
     } catch (error) {
         /* A page that has stopped must not go on saying that all is well. */
-        announce({ level: "wrong", headline: "This page has failed", detail: `${error}. Load it again.`, isBlind: true }, []);
+        announce({ level: "wrong", headline: "This page stopped working", detail: `${error}. Reload the page.`, isBlind: true }, []);
         throw error;
     } finally {
         setTimeout(update, document.hidden ? HIDDEN_EVERY_MS : EVERY_MS);

@@ -4,7 +4,7 @@
 import { html, sign } from "./dom.js";
 import { answer } from "./forecast.js";
 import { bytes, counted, duration } from "./format.js";
-import { leaderOf, levelOf } from "./views.js";
+import { leaderOf, levelOf, titleOf } from "./views.js";
 
 /** @import { Cluster, Member, Present, Site, State } from "./views.js" */
 
@@ -22,6 +22,8 @@ const WIRES = {
     "unknown": ["unknown", "broken"],
 };
 
+const WAL_PAGE_BYTES = 8192; /* Replay may rest before a part of a record. */
+
 /**
  * @param {Member} member
  * @param {State} state
@@ -34,7 +36,7 @@ function stateText(member, state) {
     if (member.state !== "unknown") {
         return member.state;
     }
-    return heardAgoMs === undefined ? "not heard" : `not heard for ${duration(heardAgoMs)}`;
+    return heardAgoMs === undefined ? "unreachable" : `unreachable for ${duration(heardAgoMs)}`;
 }
 
 /** @param {Member} member */
@@ -63,12 +65,15 @@ function box(member, { cluster, state }) {
     const host = member.host?.includes(":") ? `[${member.host}]` : member.host;
     const facts = [host && `${host}:${member.port}`, member.timeline && `timeline ${member.timeline}`,
         cluster.forecast?.sites ? isCascading(member, cluster) && `from ${member.upstream}` : member.site,
-        member.vip && `vip ${member.vip}`];
+        member.vip && `VIP ${member.vip}`];
     const kind = member === leaderOf(cluster) ? "node leader" : "node";
+    const role = member === leaderOf(cluster) && cluster.forecast?.state === "no_primary"
+        ? `Last ${titleOf(cluster)}`
+        : ROLES[member.role] ?? (member.state === "unknown" ? "" : "Replica");
     return html("div", { class: `${kind} ${level}`, "data-name": member.name },
         html("div", "title",
             html("strong", "", member.name),
-            html("span", "role", ROLES[member.role] ?? (member.state === "unknown" ? "" : "Replica")),
+            html("span", "role", role),
             member.name === cluster.forecast?.successor && html("span", "next", "next in line")),
         html("div", "state", sign(level), stateText(member, state)),
         html("div", "facts", facts.filter(Boolean).join(" · ")),
@@ -84,23 +89,24 @@ function wire(member, cluster) {
     /* The member's own report may be a second older than the primary's, which looks like a lag. The
      * forecast has both positions from one moment. */
     const lag = cluster.forecast?.candidates.find(({ name }) => name === member.name)?.lag_bytes ?? member.lag;
-    const replayLag = member.replay_lag;
+    const unreplayed = typeof member.replay_lag === "number" && typeof member.lag === "number" ? member.replay_lag - member.lag : 0;
     if (member.role === "witness") {
         return html("div", "wire idle", html("span", "mode", "needs no WAL"), html("span", "lag"));
     }
     const flows = member.state === "streaming";
     const [mode, style] = flows && member.role in MODES
         ? [MODES[member.role], "waits"]
-        : WIRES[member.state] ?? ["no stream", "broken"];
+        : WIRES[member.state] ?? ["not streaming", "broken"];
     const texts = [];
     /* For a member that is not heard, the view has the whole WAL as its lag. */
-    if (leaderOf(cluster) && member.lsn !== "unknown" && typeof lag === "number" && (flows || lag > 0)) {
-        texts.push(lag === 0 ? "no lag" : `${bytes(lag)} behind`);
-        if (typeof replayLag === "number" && (replayLag - lag >= 1024 * 1024 || member.slow_replay)) {
-            texts.push(`replay ${bytes(replayLag)}`);
+    if (leaderOf(cluster) && member.lsn !== "unknown" && typeof lag === "number" && (flows || lag + unreplayed > 0)) {
+        if (unreplayed >= WAL_PAGE_BYTES) {
+            texts.push(`${bytes(lag + unreplayed)} replay lag`, lag === 0 ? "all WAL received" : `${bytes(lag)} not received`);
+        } else {
+            texts.push(lag === 0 ? "no lag" : `${bytes(lag)} behind`);
         }
         if (member.slow_replay) {
-            texts.push(`needs ${duration(member.slow_replay.ms)}`);
+            texts.push(`${duration(member.slow_replay.ms)} to replay`);
         }
     }
     return html("div", `wire ${style}`, html("span", "mode", mode), html("span", "lag", texts.join("\n")));
@@ -128,7 +134,7 @@ function group(site, present) {
     const leader = leaderOf(cluster);
     const members = cluster.members.filter((member) => member.site === site?.name);
     return members.length > 0 && html("section", { class: "site", "data-site": site?.name ?? "" },
-        html("h3", "", site?.name ?? "Without a site",
+        html("h3", "", site?.name ?? "No site",
             site && html("span", "", `${site.votes} of ${counted(cluster.forecast?.votes ?? 0, "vote")}`)),
         leader && members.includes(leader) && box(leader, present),
         ...members.filter((member) => member !== leader).map((member) =>

@@ -3,7 +3,7 @@
 import { html, part, svg } from "./dom.js";
 import { bytes, clock } from "./format.js";
 
-/** @import { Past } from "./views.js" */
+/** @import { ClusterEvent, Lag } from "./views.js" */
 /** @typedef {{name: string, colour: string, values: (number | null)[]}} Series */
 
 const HEIGHT = 190;
@@ -11,10 +11,10 @@ const MARGIN = { left: 54, right: 8, top: 22, bottom: 24 };
 const COLOURS = 6;
 const MINUTE_MS = 60000;
 const LOWEST_TOP = 64 * 1024; /* Below it, the few bytes of an idle cluster would look like a peak. */
-const KINDS = /** @type {const} */ ([["receive_lag", "Received"], ["replay_lag", "Replayed"]]);
+const KINDS = /** @type {const} */ ([["replay_lag", "Replay"], ["receive_lag", "Receive"]]);
 
-/** @type {"receive_lag" | "replay_lag"} */
-let kind = "receive_lag";
+/** @type {"receive_lag" | "replay_lag"} The replay lag includes the other, so it is the larger one. */
+let kind = "replay_lag";
 /** @type {number | null} Where the pointer is, in pixels from the left edge of the plot. */
 let pointer = null;
 
@@ -40,7 +40,7 @@ export function watchPlot(redraw) {
 /** Turns times and bytes into pixels. */
 class Frame {
     /**
-     * @param {import("./views.js").Lag} lag
+     * @param {Lag} lag
      * @param {Series[]} series
      */
     constructor(lag, series) {
@@ -116,7 +116,7 @@ function curve(frame, { colour, values }) {
 
 /**
  * @param {Frame} frame
- * @param {Past["events"]} events The newest one first.
+ * @param {ClusterEvent[]} events The newest one first.
  */
 function changes(frame, events) {
     let free = Infinity; /* Labels must end before this pixel, or they would cover each other. */
@@ -145,15 +145,16 @@ function legend(frame, series, age) {
         const value = age === null ? Math.max(...values.map(Number)) : values.at(-1 - age);
         return html("li", colour, html("strong", "", name), typeof value === "number" ? bytes(value) : "–");
     });
-    const when = age === null ? "Highest" : `At ${clock(frame.endMs - age * frame.stepMs)}`;
+    const when = age === null ? "Peak" : `At ${clock(frame.endMs - age * frame.stepMs)}`;
     return html("ul", "legend", html("li", "when", when), ...items);
 }
 
 /**
- * @param {Past} past
+ * @param {Lag} lag
+ * @param {ClusterEvent[]} events
  * @param {string[]} names Of all members, so that each one keeps its colour.
  */
-export function drawPlot({ lag, events }, names) {
+export function drawPlot(lag, events, names) {
     const series = lag.members
         .map((member) => ({
             name: member.name,
@@ -164,9 +165,9 @@ export function drawPlot({ lag, events }, names) {
         .sort((a, b) => a.name.localeCompare(b.name));
     const buttons = KINDS.map(([value, label]) =>
         html("button", { value, "aria-pressed": String(value === kind) }, label));
-    const head = html("div", "head", html("h2", "", "Lag"), html("div", "switch", ...buttons));
+    const head = html("div", "head", html("h2", "", "Replication lag"), html("div", "switch", ...buttons));
     if (series.length === 0) {
-        return [head, html("p", "quiet", "This node has seen no replica follow a primary in the last hour.")];
+        return [head, html("p", "quiet", "This node has no lag measurements from the last hour.")];
     }
     const frame = new Frame(lag, series);
     const age = pointer === null ? null : frame.ageAt(pointer);

@@ -1,8 +1,8 @@
 // What needs a person, each with the command that helps. The daemon has judged it, and this only shows it.
 
 import { html, sentence, sign } from "./dom.js";
-import { word } from "./format.js";
-import { leaderOf } from "./views.js";
+import { counted, word } from "./format.js";
+import { leaderOf, titleOf } from "./views.js";
 
 /** @import { Cluster, Finding } from "./views.js" */
 
@@ -19,11 +19,6 @@ import { leaderOf } from "./views.js";
 /** @param {Finding} finding */
 function textOf({ text, remedy }) {
     return remedy ? `${text}; ${remedy}` : text;
-}
-
-/** @param {Cluster} cluster */
-function titleOf(cluster) {
-    return leaderOf(cluster)?.role === "standby_leader" ? "standby leader" : "primary";
 }
 
 /**
@@ -43,28 +38,44 @@ function wordsOf(cluster, finding) {
             commands: ["pgbatonctl lost", "pgbatonctl lost --acknowledge  # afterwards"],
         };
     case "operation_unfinished":
-        return { subject: "Pause", headline: `The cluster is paused for its ${subject}` };
+        return { subject: "Pause", headline: `The cluster is paused for an unfinished ${subject}` };
     case "cluster_paused":
         return { subject: "Pause", text, headline: "The cluster is paused", commands: [`pgbatonctl resume ${word(cluster.scope)}`] };
     case "failover_impossible":
-        return { subject: "Failover", headline: `${primary}, but nobody would take over` };
+        return {
+            subject: "Failover", headline: `If ${leaderOf(cluster)?.name} fails, no node will take over`,
+            text: `no node can take over if ${leaderOf(cluster)?.name} fails: ${textOf(finding)}`,
+        };
     case "site_at_risk":
         return { subject: subject ?? "Site" };
-    case "restart_pending": {
-        const reasons = cluster.members.find(({ name }) => name === member)?.pending_restart_reason ?? {};
-        return {
-            level: "busy", text: `needs a restart for ${Object.keys(reasons).join(", ") || "many new settings"}`,
-            commands: [`pgbatonctl restart ${target} --pending`],
-        };
-    }
     default: {
-        const fault = cluster.verdict?.level === "wrong" ? "clients are not served" : "it gets no WAL";
+        const fault = cluster.verdict?.level === "wrong" ? "clients are not served" : "it is not receiving WAL";
+        /* A backtick in a name would end the command early, and people paste these commands. */
+        const reinit = target.includes("`") ? "`pgbatonctl reinit`" : `\`pgbatonctl reinit ${target}\``;
         return member ? {
-            text: textOf(finding).replace("`pgbatonctl reinit`", () => `\`pgbatonctl reinit ${target}\``),
+            text: textOf(finding).replace("`pgbatonctl reinit`", () => reinit),
             ...(urgent && { headline: `${primary}, but ${fault}` }),
         } : {};
     }
     }
+}
+
+/**
+ * One command restarts all of these members, in the right order.
+ * @param {Cluster} cluster
+ * @param {Finding[]} pending
+ * @returns {Problem[]}
+ */
+function restartOf(cluster, pending) {
+    const members = cluster.members.filter(({ name }) => pending.some(({ member }) => member === name));
+    const settings = new Set(members.flatMap((member) => Object.keys(member.pending_restart_reason ?? {})));
+    return pending.length === 0 ? [] : [{
+        level: "busy",
+        subject: pending.map(({ member }) => member).join(", "),
+        text: `PostgreSQL must be restarted to apply ${[...settings].join(", ") || "new settings"}`,
+        code: "restart_pending",
+        commands: [`pgbatonctl restart ${word(cluster.scope)} --pending`],
+    }];
 }
 
 /**
@@ -73,8 +84,10 @@ function wordsOf(cluster, finding) {
  */
 export function findProblems(cluster) {
     const order = ["wrong", "warning", "busy"];
+    const findings = [...cluster.outlook ?? [], ...cluster.findings ?? []].filter(({ level }) => level !== "note");
+    const pending = findings.filter(({ code }) => code === "restart_pending");
     /** @type {Problem[]} */
-    const all = [...cluster.outlook ?? [], ...cluster.findings ?? []].filter(({ level }) => level !== "note").map((finding) => ({
+    const all = findings.filter((finding) => !pending.includes(finding)).map((finding) => ({
         level: finding.urgent ? "wrong" : "warning",
         subject: finding.member ?? "Cluster",
         text: textOf(finding),
@@ -82,7 +95,7 @@ export function findProblems(cluster) {
         commands: [],
         ...wordsOf(cluster, finding),
     }));
-    return all.sort((a, b) => order.indexOf(a.level) - order.indexOf(b.level));
+    return [...all, ...restartOf(cluster, pending)].sort((a, b) => order.indexOf(a.level) - order.indexOf(b.level));
 }
 
 /** @param {Problem[]} problems */
@@ -114,6 +127,6 @@ export function drawNotes({ outlook = [], findings = [], findings_left_out: left
     return rows.length === 0 && !leftOut ? [] : [
         html("h2", "", "Notes"),
         html("dl", "lines", ...rows),
-        Boolean(leftOut) && html("p", "quiet", `The daemons have no room to tell ${leftOut} more findings.`),
+        Boolean(leftOut) && html("p", "quiet", `${counted(leftOut ?? 0, "more finding is", "more findings are")} not shown, because the list is full.`),
     ];
 }

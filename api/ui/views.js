@@ -75,7 +75,7 @@
  * @property {Member[]} members
  * @property {string} [problem]
  * @property {boolean} [pause]
- * @property {{at: string, to?: string}} [scheduled_switchover]
+ * @property {{at: string, to?: string, site?: string}} [scheduled_switchover]
  * @property {{level: "ok" | "warning" | "wrong"}} [verdict]
  * @property {Forecast} [forecast]
  * @property {{last?: string, restorable_since?: string, running: boolean, verified?: string,
@@ -102,6 +102,9 @@
  * @property {string | null} node
  * @property {string} text
  * @property {{label: string, text: string}[]} lines
+ * @property {boolean} [ongoing]
+ * @property {boolean} [standby_cluster]
+ * @property {string} [cause]
  * @property {boolean | null} [planned] It is null if nobody knows, and for the first primary.
  * @property {string | null} [from]
  * @property {string | null} [to]
@@ -116,7 +119,6 @@
  */
 
 /** @typedef {{cluster: Cluster, state: State}} Present */
-/** @typedef {{events: ClusterEvent[], lag: Lag}} Past */
 
 const ANSWER_MS = 3000;
 const NODE = location.pathname.replace(/ui\/?$/, "");
@@ -132,7 +134,7 @@ async function get(view) {
     });
     if (!answer.ok) {
         const isSentence = answer.headers.get("Content-Type")?.startsWith("text/plain");
-        throw new Refusal(isSentence ? await answer.text() : `the status is ${answer.status}`);
+        throw new Refusal(isSentence ? await answer.text() : `HTTP status ${answer.status}`);
     }
     return answer.json();
 }
@@ -143,15 +145,24 @@ export async function readPresent() {
     return { cluster, state };
 }
 
-/** @returns {Promise<Past>} */
-export async function readPast() {
-    const [{ events }, lag] = await Promise.all([get("events"), get("lag")]);
-    return { events, lag };
+/** @returns {Promise<ClusterEvent[]>} The newest one first. */
+export async function readEvents() {
+    return (await get("events")).events;
+}
+
+/** @returns {Promise<Lag>} */
+export function readLag() {
+    return get("lag");
 }
 
 /** @param {Cluster} cluster */
 export function leaderOf(cluster) {
     return cluster.members.find((member) => member.role.endsWith("leader"));
+}
+
+/** @param {Cluster} cluster */
+export function titleOf(cluster) {
+    return leaderOf(cluster)?.role === "standby_leader" ? "standby leader" : "primary";
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { html, sign } from "./dom.js";
 import { bytes, capital, clock, day, duration } from "./format.js";
+import { leaderOf } from "./views.js";
 
 /** @import { Member, Present } from "./views.js" */
 
@@ -28,11 +29,12 @@ function timeLeft(name, ms, done, total) {
 }
 
 /**
+ * @param {import("./dom.js").Level} level
  * @param {string} subject
  * @param {import("./dom.js").Child[]} content
  */
-function row(subject, ...content) {
-    return html("li", "", sign("busy"), html("strong", "", subject), html("div", "", ...content));
+function row(level, subject, ...content) {
+    return html("li", "", sign(level), html("strong", "", subject), html("div", "", ...content));
 }
 
 /**
@@ -44,20 +46,29 @@ function progressRow(member, nowMs) {
     const sizes = /(\d+)\/(\d+) kB/.exec(member.progress ?? "");
     const what = capital(member.state);
     if (!sizes) {
-        return row(member.name, html("p", "", `${what}: ${member.progress}`));
+        return row("busy", member.name, html("p", "", `${what}: ${member.progress}`));
     }
     const done = Number(sizes[1]) * 1024;
     const total = Math.max(Number(sizes[2]) * 1024, done);
     const left = timeLeft(member.name, nowMs, done, total);
-    return row(member.name,
+    return row("busy", member.name,
         html("p", "", `${what}: ${bytes(done)} of ${bytes(total)}${left}`),
         html("progress", { value: done, max: total, "aria-label": `${what} of ${member.name}` }));
 }
 
-/** @param {string} stamp */
-function scheduled(stamp) {
+/**
+ * @param {string} subject
+ * @param {string} what
+ * @param {string} stamp
+ * @param {boolean} isPaused The daemon cancels what becomes due in a pause.
+ */
+function scheduledRow(subject, what, stamp, isPaused) {
     const ms = Date.parse(stamp);
-    return `is scheduled for ${day(ms)}, ${clock(ms)}`;
+    const when = `${day(ms)}, ${clock(ms)}`;
+    return isPaused
+        ? row("warning", subject, `The ${what} scheduled for ${when} will not happen, because the cluster is paused. ` +
+            "To keep it, resume the cluster before then.")
+        : row("busy", subject, `A ${what} is scheduled for ${when}.`);
 }
 
 /** @param {Present} present */
@@ -68,12 +79,15 @@ export function drawWork({ cluster, state }) {
             rows.push(progressRow(member, state.time_ms));
         }
         if (member.scheduled_restart) {
-            rows.push(row(member.name, `A restart ${scheduled(member.scheduled_restart.schedule)}`));
+            rows.push(scheduledRow(member.name, "restart", member.scheduled_restart.schedule, Boolean(cluster.pause)));
         }
     }
     if (cluster.scheduled_switchover) {
-        const { at, to } = cluster.scheduled_switchover;
-        rows.push(row("Cluster", `A switchover ${to ? `to ${to} ` : ""}${scheduled(at)}`));
+        const { at, to, site } = cluster.scheduled_switchover;
+        const target = to ? ` to ${to}` : site ? ` to the site ${site}` : "";
+        /* A pause does not hold up the switchover of a standby cluster. */
+        const isPaused = Boolean(cluster.pause) && leaderOf(cluster)?.role !== "standby_leader";
+        rows.push(scheduledRow("Cluster", `switchover${target}`, at, isPaused));
     }
-    return rows.length === 0 ? [] : [html("h2", "", "Work"), html("ul", "rows", ...rows)];
+    return rows.length === 0 ? [] : [html("h2", "", "Running and scheduled"), html("ul", "rows", ...rows)];
 }

@@ -59,5 +59,5 @@ def test_take_the_picture(lab: Lab) -> None:
 
         lab.kill_node(old)
         lab.kill_node(slow)
-        page.see("h1", "cut off")
+        page.see("h1", "No primary is reachable")
         keep(page, "cut-off")

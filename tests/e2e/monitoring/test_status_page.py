@@ -61,18 +61,19 @@ def test_one_open_page_sees_a_failover_and_then_the_end_of_its_own_node(lab, pag
     lab.kill_node(old)
     new = lab.wait_for_another_primary(old)
     page.see(".node.leader", new)
-    page.see(f".node[data-name={old}]", "not heard")
+    assert "running" not in page.text(f".node[data-name={old}]")
+    page.see("h1", f"{old} is down, and {new} took over")
     page.see("#events details[open]", "Cause")
     page.see(".changes", f"{new} took over")
     page.see("#problems", old)
 
     lab.kill_node(other)
-    page.see("h1", f"{watched} is cut off from the majority")
-    assert f"Ask {other}" in page.text("#verdict a")
+    page.see("#verdict", "there is no primary, and writes have stopped: start them")
+    assert f"Open {other}" in page.text("#verdict a")
 
     lab.kill_node(watched)
-    page.see("h1", f"{watched} does not answer")
-    assert "does not answer" in page.evaluate("document.title")
+    page.see("h1", f"{watched} is not responding")
+    assert "is not responding" in page.evaluate("document.title")
     assert page.count("#views.stale") == 1
 
     lab.start()

@@ -161,7 +161,7 @@ def test_restart_reinit_and_failover_leave_a_healthy_cluster(sites):
     sites.start()
     settle(sites)
     with page(sites) as browser:
-        browser.see("body", f"{leader} is the standby leader, and 1 replica streams")
+        browser.see("body", f"{leader} is the standby leader, and 1 replica is streaming")
 
 
 def test_the_loss_of_the_other_cluster_and_the_promotion_are_told(sites):
@@ -176,7 +176,7 @@ def test_the_loss_of_the_other_cluster_and_the_promotion_are_told(sites):
     asked = sites.ctl("switchover", typed="\n\n\nn\n", check=False).stdout
     assert f"{replica} takes over only if it reaches the other cluster" in asked
     with page(sites) as browser:
-        browser.see("h1", f"{leader} is the standby leader, but it gets no WAL")
+        browser.see("h1", f"{leader} is the standby leader, but it is not receiving WAL")
 
     sites.ctl("promote-cluster", "--force")
     says(sites, "why", "The cluster was promoted", "the promotion of its cluster was asked for",
