@@ -800,6 +800,10 @@ ROW(POOLER_CLOSED, POOLER, WARNING, 0,
     "its PgBouncer has closed its port, so that clients take another node, because {why}",
     "the port opens by itself when PgBouncer reaches the leader. If it stays closed, run "
     CTL("check") " on that node")
+ROW(POOLER_HEADING_REPEATED, POOLER, WARNING, 0,
+    "its PgBouncer refuses all logins after a reload or restart, because {place} repeats the "
+    "heading [pgbouncer], which resets all settings",
+    "delete that line, and run " CTL("pgbouncer enable") " on that node")
 ROW(POOLER_ROLE_NOT_KEPT, POOLER, WARNING, RISK,
     "the role by which PgBouncer looks up passwords is not kept up to date: {why}", "")
 ROW(POOLER_RULES_STALE, POOLER, WARNING, 0,

@@ -47,7 +47,7 @@ static void print_ini(const struct pooling *job, struct text *ini)
 
     text_addf(
         ini,
-        ";" POOLING_MADE_BY "; It writes this file anew. Your settings belong in " POOLING_LOCAL_INI
+        ";" POOLING_MADE_BY "; It writes this file anew. Your settings belong in " POOLER_LOCAL_INI
         ".\n"
         "%%include %s\n\n"
         "[users]\n" POOLER_ROLE " = pool_size=2 pool_mode=transaction%s\n\n"
@@ -82,7 +82,7 @@ static void print_ini(const struct pooling *job, struct text *ini)
         ini, "; The watcher closes the port with this file. It stands twice, because yours may\n"
              "; set listen_addr, or end in another section.\n"
              "%include " POOLER_PORT_FILE "\n"
-             "%include " POOLING_LOCAL_INI "\n"
+             "%include " POOLER_LOCAL_INI "\n"
              "%include " POOLER_PORT_FILE "\n");
 }
 
@@ -109,8 +109,8 @@ int pooling_write_ini(void *argument)
     if (text_overflowed(&ini)) {
         return ctl_error("the paths in the settings are too long for " POOLING_INI);
     }
-    if ((!file_exists(POOLING_LOCAL_INI) &&
-         pooling_keep_file(job, POOLING_LOCAL_INI, POOLING_LOCAL_HEAD, &err) != STATUS_OK) ||
+    if ((!file_exists(POOLER_LOCAL_INI) &&
+         pooling_keep_file(job, POOLER_LOCAL_INI, POOLING_LOCAL_HEAD, &err) != STATUS_OK) ||
         pooling_keep_file(job, POOLING_INI, bytes, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }

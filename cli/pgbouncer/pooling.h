@@ -17,7 +17,6 @@
 #define POOLING_PACKAGE_INI     LAYOUT_PGBOUNCER_DIR "/pgbouncer.ini"
 #define POOLING_INI             LAYOUT_PGBOUNCER_DIR "/pgbaton.ini"
 #define POOLING_WATCH_UNIT_FILE "/etc/systemd/system/" POOLER_WATCH_UNIT
-#define POOLING_LOCAL_INI       LAYOUT_PGBOUNCER_DIR "/pgbaton-local.ini"
 
 /* The first line of each file that the command owns, behind the sign for a comment. */
 #define POOLING_MADE_BY " Made by `" CTL_NAME " pgbouncer enable`.\n"

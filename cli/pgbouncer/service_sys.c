@@ -13,6 +13,7 @@
 #include "cli/kit/place_sys.h"
 #include "cli/kit/run_sys.h"
 #include "cli/pgbouncer/pooling.h"
+#include "pgctl/pgbouncer/local_ini_sys.h"
 
 #define UNIT         LAYOUT_PGBOUNCER_UNIT
 #define DROP_IN_DIR  "/etc/systemd/system/" UNIT ".d"
@@ -166,7 +167,7 @@ static int check_unit(const struct layout *layout)
 static int work_try_reading(void *argument)
 {
     const char *closed = access(LAYOUT_PGBOUNCER_DIR, X_OK) != 0 ? LAYOUT_PGBOUNCER_DIR
-                         : access(POOLING_LOCAL_INI, R_OK) != 0  ? POOLING_LOCAL_INI
+                         : access(POOLER_LOCAL_INI, R_OK) != 0   ? POOLER_LOCAL_INI
                                                                  : NULL;
 
     (void)argument;
@@ -186,6 +187,19 @@ static int check_readable(void)
     const int status = run_process(&trying, &err);
 
     return status < 0 ? ctl_fail(&err) : status;
+}
+
+static int check_local_ini(void)
+{
+    char place[LOCAL_INI_PLACE_SIZE];
+
+    if (local_ini_find_heading(POOLER_LOCAL_INI, place)) {
+        return ctl_error(
+            "%s repeats the heading [pgbouncer], at which PgBouncer would reset all settings and "
+            "refuse every login. Delete that line, and keep its settings above any other heading",
+            place);
+    }
+    return CTL_OK;
 }
 
 int pooling_look_at_machine(void *argument)
@@ -208,7 +222,8 @@ int pooling_look_at_machine(void *argument)
     if (!job->enables) {
         return CTL_OK;
     }
-    if (check_unit(job->layout) != CTL_OK || check_readable() != CTL_OK) {
+    if (check_unit(job->layout) != CTL_OK || check_readable() != CTL_OK ||
+        check_local_ini() != CTL_OK) {
         return CTL_FAILED;
     }
     if (unit_has("MainPID", "0") && place_knock("127.0.0.1", port, 1000) == 0) {
@@ -359,10 +374,10 @@ int pooling_remove_files(void *argument)
     char local[sizeof POOLING_LOCAL_HEAD];
     struct err err;
     const bool is_untouched =
-        file_read(POOLING_LOCAL_INI, local, sizeof local, NULL, &err) == STATUS_OK &&
+        file_read(POOLER_LOCAL_INI, local, sizeof local, NULL, &err) == STATUS_OK &&
         text_equal(local, POOLING_LOCAL_HEAD);
 
-    if ((is_untouched && file_remove(POOLING_LOCAL_INI, &err) != STATUS_OK) ||
+    if ((is_untouched && file_remove(POOLER_LOCAL_INI, &err) != STATUS_OK) ||
         file_remove(POOLING_INI, &err) != STATUS_OK ||
         (file_exists(job->files.directory) && run_process(&emptying, &err) != 0)) {
         return ctl_fail(&err);

@@ -18,8 +18,7 @@
 #include "cli/pgbouncer/pooling.h"
 #include "cli/provision/member_addresses.h"
 #include "pgctl/pgbouncer/auth_hba.h"
-
-#define OWN_INI_SIZE ((size_t)1 << 24)
+#include "pgctl/pgbouncer/local_ini_sys.h"
 
 enum column {
     COLUMN_MAX_CONNECTIONS,
@@ -190,7 +189,7 @@ static int choose_sizes(struct pooling *job, const struct survey *survey)
     };
     char *own = NULL;
     struct err err;
-    const enum status status = file_read_alloc(POOLING_LOCAL_INI, OWN_INI_SIZE, &own, NULL, &err);
+    const enum status status = file_read_alloc(POOLER_LOCAL_INI, LOCAL_INI_BYTES, &own, NULL, &err);
 
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return ctl_fail(&err);
@@ -208,7 +207,7 @@ static int choose_sizes(struct pooling *job, const struct survey *survey)
             "nodes; raise it, or add --force if only some of them use PgBouncer",
             (unsigned long long)demand.databases, (unsigned long long)demand.nodes);
     }
-    pool_sizes_tell(&demand, POOLING_LOCAL_INI, &job->ctl->text);
+    pool_sizes_tell(&demand, POOLER_LOCAL_INI, &job->ctl->text);
     return ctl_print(job->ctl);
 }
 

@@ -136,6 +136,7 @@ void pgbouncer_auth_write(struct pgbouncer_auth_files *files)
         keep_users(files, &text);
         keep_members(files);
         (void)port_file_is_closed(files->why_closed);
+        (void)local_ini_find_heading(POOLER_LOCAL_INI, files->heading);
     }
     if (files->hba != NULL) {
         text_init(&text, bytes, POOLER_HBA_SIZE);

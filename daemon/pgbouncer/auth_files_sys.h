@@ -9,6 +9,7 @@
 #include "base/ip_sys.h"
 #include "base/status.h"
 #include "findings/finding.h"
+#include "pgctl/pgbouncer/local_ini_sys.h"
 #include "pgctl/pgbouncer/names.h"
 #include "pgctl/pgbouncer/port_file_sys.h"
 
@@ -27,6 +28,7 @@ struct pgbouncer_auth_files {
     bool needs_reload;
     struct findings rejects;
     char why_closed[PORT_FILE_WHY_SIZE]; /* "": the watcher has not closed the port. */
+    char heading[LOCAL_INI_PLACE_SIZE];  /* Where the user repeats [pgbouncer]; "": nowhere. */
     struct err interfaces_err;           /* "": none. */
     struct err err;
 };

@@ -44,6 +44,7 @@ struct pgbouncer_auth {
     char password[POOLER_PASSWORD_SIZE];
     struct findings rejects;
     char why_closed[PORT_FILE_WHY_SIZE];
+    char heading[LOCAL_INI_PLACE_SIZE];
     uint64_t load_time_hash; /* Of the primary's last reload. */
     uint64_t loaded_hash;    /* Of its file at the first look after that reload. */
     uint64_t due_ms;
@@ -181,6 +182,7 @@ static void on_written(uv_work_t *work, int status)
     }
     memcpy(pgbouncer_auth->password, files->password, sizeof pgbouncer_auth->password);
     memcpy(pgbouncer_auth->why_closed, files->why_closed, sizeof pgbouncer_auth->why_closed);
+    memcpy(pgbouncer_auth->heading, files->heading, sizeof pgbouncer_auth->heading);
     pgbouncer_auth->is_not_enabled = pgbouncer_auth->lacks_directory;
     sum_up(&pgbouncer_auth->here, &files->interfaces_err);
     sum_up(&pgbouncer_auth->primary, &files->err);
@@ -479,6 +481,9 @@ void pgbouncer_auth_collect(const struct daemon *daemon, struct findings *found)
     }
     if (pgbouncer_auth->why_closed[0] != '\0') {
         findings_add(found, FINDING_POOLER_CLOSED, pgbouncer_auth->why_closed);
+    }
+    if (pgbouncer_auth->heading[0] != '\0') {
+        findings_add(found, FINDING_POOLER_HEADING_REPEATED, pgbouncer_auth->heading);
     }
     findings_merge(found, &pgbouncer_auth->rejects);
 }

@@ -4,6 +4,11 @@
 #ifndef PGBATON_PGCTL_PGBOUNCER_NAMES_H
 #define PGBATON_PGCTL_PGBOUNCER_NAMES_H
 
+#include "base/layout.h"
+
+/* The user's own settings of PgBouncer, which pgbaton.ini includes. */
+#define POOLER_LOCAL_INI LAYOUT_PGBOUNCER_DIR "/pgbaton-local.ini"
+
 /* The role of auth_query. Its functions are in a schema of the same name, in this database. */
 #define POOLER_ROLE     "pgbaton_pooler"
 #define POOLER_DATABASE "postgres"

@@ -130,6 +130,26 @@ def test_working_connections_keep_the_port_open_until_they_are_cut_too(nodes):
                  (machine.root / pgbouncers.PORT_FILE).read_text(), "closed port")
 
 
+def test_a_second_heading_in_the_local_settings_is_reported_and_refused_with_its_line(nodes):
+    machine, _, primary = nodes
+    local, more = (machine.root / "etc/pgbouncer" / name for name in ("pgbaton-local.ini", "my.ini"))
+    before = local.read_text()
+    local.write_text(f"{before};[pgbouncer]\n  [pgbouncer]\r\nmax_client_conn = 500\n")
+    place = "line 3 of /etc/pgbouncer/pgbaton-local.ini repeats the heading [pgbouncer]"
+    status, said = machine.run("pgbatonctl", "pgbouncer", "enable", "--force")
+    assert status == 1 and place in said, said
+    wait_for(lambda: place in " ".join(primary.run("pgbatonctl", "list")[1].split()), "warning")
+    assert writes_through(machine) == address(machine)
+
+    more.write_text("[pgbouncer]\n%include /etc/pgbouncer/my.ini\n")
+    local.write_text(f"{before}%include /etc/pgbouncer/my.ini \n")
+    assert "line 1 of /etc/pgbouncer/my.ini" in machine.run("pgbatonctl", "pgbouncer", "enable")[1]
+    more.write_text("max_client_conn = 500\n[users]\n;[pgbouncer]\n")
+    succeed(machine, "pgbatonctl pgbouncer enable")
+    wait_for(lambda: "heading" not in primary.run("pgbatonctl", "list")[1], "end of the warning")
+    assert writes_through(machine) == address(machine)
+
+
 def test_a_pgbouncer_without_its_daemon_closes_its_port_when_the_primary_changes(nodes):
     stale, other, primary = nodes
     with connect(stale, other) as session:
