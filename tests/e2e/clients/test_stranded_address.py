@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 
-from lab import Lab
+from lab import BUILD, Lab
+from release import NEWEST
 from shipped import VIP
 
 DCS = {"ttl": 10}
@@ -83,3 +84,23 @@ def test_a_primary_without_carrier_hands_over_once_to_a_node_that_has_it(lab: La
     stays("it has handed over once")
     ip(lab, old, "link set cable up")
     lab.wait_for(lambda: are_named(unplugged), "the end of the finding")
+
+
+def test_in_a_rolling_upgrade_it_hands_over_to_a_node_of_the_last_release() -> None:
+    with NEWEST.lab(DCS) as lab:
+        for name, node in lab.nodes.items():
+            for words in ("link add front type veth peer name cable", "link set front up",
+                          "link set cable up", f"addr add 10.78.0.{name[1:]}/24 dev front"):
+                ip(lab, name, words)
+            node.change_settings({"vip": ["10.78.0.50/24"], "vip_switchover": True})
+        lab.start()
+        lab.wait_until_healthy()
+        old, (unplugged, sound) = lab.wait_for_primary(), lab.replicas()
+        lab.nodes[old].command = (str(BUILD / "pgbaton"),)
+        lab.kill_daemon(old)
+        lab.recover()
+        assert lab.wait_for_primary() == old
+        for name in (unplugged, old):
+            ip(lab, name, "link set cable down")
+        lab.wait_for(lambda: "10.78.0.50" in ip(lab, sound, "addr"), "the address at the link")
+        assert "10.78.0.50" not in ip(lab, old, "addr")
