@@ -10,7 +10,7 @@ LAPS    ?= 3
 REPLICATION ?= quorum
 
 SCENARIOS := drill e2e e2e-apps e2e-backup e2e-containers e2e-fresh e2e-install e2e-next-debian e2e-patroni \
-	e2e-pgbackrest e2e-pooling e2e-releases e2e-systems failovers life life-debian logins machines picture soak \
+	e2e-pgbackrest e2e-pooling e2e-releases e2e-systems failovers hangs life life-debian logins machines picture soak \
 	switchovers vm
 
 ## Real clusters
@@ -104,6 +104,12 @@ logins:
 	@$(call install_packages,build server check)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) tests/as-root.sh $(PYTHON) -m pytest -q -s tests/e2e/soak/logins.py
+
+# Power cuts and hung daemons after which no request at the virtual IP hangs: make hangs CUTS=30 HANGS=10
+hangs:
+	@$(call install_packages,build server check)
+	@$(MAKE) --no-print-directory all
+	@PGBATON_BUILD=$(abspath $(OUT)) CUTS=$(CUTS) HANGS=$(HANGS) tests/as-root.sh $(PYTHON) -m pytest -q -s tests/e2e/soak/hangs.py
 
 ## Packages and whole machines
 

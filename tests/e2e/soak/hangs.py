@@ -56,7 +56,9 @@ class Client:
 
 @contextlib.contextmanager
 def power_cut(lab: Lab, name: str) -> Iterator[None]:
-    lab.net.cut(name)
+    """No answer and no report leaves after the first step, so the cut has a single moment."""
+    lab.net.cut_out(name)
+    lab.net.cut_in(name)
     lab.kill_node(name)
     yield
 
