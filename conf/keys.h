@@ -284,7 +284,7 @@
     X("vip_tickle", "VIP_TICKLE", BOOL, vip_tickle, "", "true", NULL, RELOAD,                      \
       "The node that takes the addresses of vip over ends the dead sessions of the old primary, "  \
       "which would otherwise hang. With false this node neither ends any nor reports its own.")    \
-    X("vip_hold_logins", "VIP_HOLD_LOGINS", BOOL, vip_hold_logins, "", "false", NULL, RELOAD,      \
+    X("vip_hold_logins", "VIP_HOLD_LOGINS", BOOL, vip_hold_logins, "", "true", NULL, RELOAD,       \
       "While this primary hands over or restarts, new logins at the addresses of vip wait for "    \
       "the next primary, for up to 10 seconds. With false they are refused.")                      \
     X("tls.authority_secret", "TLS_AUTHORITY_SECRET", SECRET, tls.authority_secret, "", NULL,      \

@@ -43,6 +43,7 @@ def cluster_with_clients() -> Iterator[Lab]:
             note = node.home / "to-freeze"
             node.change_settings({
                 "vip": [f"{VIP}/24", f"{VIP6}/64"],
+                "vip_hold_logins": None,  # The default must do.
                 "postgresql": {"before_stop": f"! test -e {note} || kill -STOP $(cat {note})"},
             })
         lab.start()
@@ -171,7 +172,7 @@ def hold_state(lab: Lab, name: str) -> str:
     return str((lab.state(name) or {}).get("vip_hold_logins", {}).get("state"))
 
 
-def set_key(lab: Lab, name: str, value: bool, state: str) -> None:
+def set_key(lab: Lab, name: str, value: bool | None, state: str) -> None:
     lab.nodes[name].change_settings({"vip_hold_logins": value})
     lab.signal_daemon(name, signal.SIGHUP)
     lab.wait_for(lambda: hold_state(lab, name) == state, state)
@@ -326,7 +327,7 @@ def test_a_thousand_connections_wait_and_go_on(lab: Lab) -> None:
 
 
 @pytest.mark.long
-def test_without_the_key_nothing_is_held_and_check_names_it(lab: Lab) -> None:
+def test_with_the_key_off_nothing_is_held_and_check_names_it(lab: Lab) -> None:
     name = lab.wait_for_primary()
     set_key(lab, name, False, "off")
     try:
@@ -340,7 +341,7 @@ def test_without_the_key_nothing_is_held_and_check_names_it(lab: Lab) -> None:
         lab.ctl(*remedy.split(), on=name)
         assert hold_state(lab, name) == "on"
     finally:
-        set_key(lab, name, True, "on")
+        set_key(lab, name, None, "on")
 
 
 @contextlib.contextmanager
@@ -360,12 +361,12 @@ def test_if_the_kernel_refuses_the_switchover_goes_on_and_check_says_why(lab: La
     name = lab.wait_for_primary()
     set_key(lab, name, False, "off")
     with all_queues_taken(lab, name):
-        set_key(lab, name, True, "failing")
+        set_key(lab, name, None, "failing")
         [line] = checked(lab)
         assert name in line and "no queue for packets" in line
         switch_over(lab)
     set_key(lab, name, False, "off")
-    set_key(lab, name, True, "on")
+    set_key(lab, name, None, "on")
 
 
 @pytest.mark.long
