@@ -109,6 +109,9 @@ void postgres_watch_closely(void *owner, bool closely)
     const struct daemon *daemon = owner;
 
     local_watch_closely(daemon->local, closely);
+    if (ha_primary_stops_soon(engine_ha(daemon->engine))) {
+        local_expect_upstream_stop(daemon->local);
+    }
 }
 
 void postgres_mark_forked(void *owner)

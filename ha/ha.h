@@ -365,6 +365,9 @@ void ha_step(struct ha *ha, const struct ha_event *event, struct ha_update *upda
 void ha_proposal_refused(struct ha *ha, enum command_kind kind);
 
 /* Views. They are valid until the next call that changes something. */
+/* True from the last step before a planned stop of another node's primary, until the next grant. */
+bool ha_primary_stops_soon(const struct ha *ha);
+
 const struct cluster *ha_cluster(const struct ha *ha);
 uint64_t ha_applied_index(const struct ha *ha);
 uint64_t ha_log_epoch(const struct ha *ha); /* The highest in the log, even if not decided. */

@@ -129,3 +129,12 @@ void ha_pooler(const struct ha *ha, struct ha_pooler *pooler)
         pooler->primary = cluster_find(&ha->cluster, cluster_grantee(&ha->cluster));
     }
 }
+
+bool ha_primary_stops_soon(const struct ha *ha)
+{
+    const struct ha_status *primary = hold_find_primary(ha);
+
+    /* The last word of a primary that is lost in the middle would stand for ever. */
+    return primary != NULL && primary->hold != 0 && !ha_is_granted(ha) &&
+           ha_fresh_status(ha, cluster_grantee(&ha->cluster)) != NULL;
+}

@@ -149,6 +149,9 @@ uint32_t local_user(const struct local *local);
 /* Asks PostgreSQL for its status more often, because the primary is changing. */
 void local_watch_closely(struct local *local, bool closely);
 
+/* Call this again and again while the primary that this standby follows is about to stop. */
+void local_expect_upstream_stop(struct local *local);
+
 /* The primary has gone back to an old copy, so this standby must not follow it any more. The facts
  * show when its record says so. While an action runs, nothing happens. */
 void local_mark_forked(struct local *local);

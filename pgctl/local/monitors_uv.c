@@ -37,6 +37,7 @@
 #include "pgctl/local/monitor/integrity/wrong_rows_uv.h"
 #include "pgctl/local/monitor/replication/checkpoint_uv.h"
 #include "pgctl/local/monitor/replication/missing_uv.h"
+#include "pgctl/local/monitor/replication/new_segment_uv.h"
 #include "pgctl/local/monitor/replication/pause_uv.h"
 #include "pgctl/local/monitor/replication/receiver_uv.h"
 #include "pgctl/local/monitor/replication/replay_uv.h"
@@ -134,6 +135,7 @@ static const struct monitor table[] = {
     {.moment = MONITOR_EACH_TICK, .run = members_tick, .forget = members_forget, .waits = BUSY},
     {.moment = MONITOR_EACH_TICK, .run = probe_tick, .forget = probe_forget},
     {.moment = MONITOR_EACH_TICK, .run = restore_tick},
+    {.moment = MONITOR_EACH_TICK, .run = new_segment_tick, .waits = IN_HASTE | BUSY},
     {.moment = MONITOR_EACH_TICK, .run = crash_tick, .every_ms = CRASH_EVERY_MS},
     {.moment = MONITOR_EACH_TICK, .run = watch_look_again, .waits = BUSY},
     {.moment = MONITOR_EACH_TICK, .run = replay_end_logins},

@@ -21,6 +21,7 @@
 #include "pgctl/local/monitor/health/libraries_uv.h"
 #include "pgctl/local/monitor/replication/missing_uv.h"
 #include "pgctl/local/monitor/replication/mute_standby_uv.h"
+#include "pgctl/local/monitor/replication/new_segment_uv.h"
 #include "pgctl/local/monitor/replication/pause_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/children_uv.h"
@@ -136,6 +137,7 @@ static void follow(struct local *local)
     }
     local->upstream = *upstream;
     restore_put_off(local);
+    new_segment_follow(local);
     job = job_new(local, work_record, write_follow_files);
     args = job_args(job, sizeof *args);
     job->record = local->record;

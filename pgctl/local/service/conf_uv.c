@@ -896,6 +896,9 @@ static void add_defaults(const struct local *local, struct text *out)
     if (pg_has_recovery_init_sync_method(local->data_version) && files_syncfs_reports()) {
         settings_add(out, "recovery_init_sync_method", "syncfs");
     }
+    if (local->conf_files->sparse_ms != 0 && local->following) {
+        settings_add(out, "wal_init_zero", "off");
+    }
     if (local->dynamic.backup.stanza != NULL) {
         add_archive(local, out); /* See CONF_FIRST_USER_LINE. */
     }

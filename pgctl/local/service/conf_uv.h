@@ -32,8 +32,10 @@ struct conf_files {
     char conninfo[LOCAL_CONNINFO_SIZE]; /* ... with this primary_conninfo. */
     bool needs_reload;                  /* edits_reload() was called since edits_uv.c last asked. */
     bool pauses_archiver;               /* archive_command is empty; see backup/archive/stop.c. */
-    uint32_t slot_lines_crc;            /* See local_lacks_slot_lines(). */
-    uint64_t keep_bytes;                /* The least wal_keep_size; see backup/archive/retain.c. */
+    uint64_t sparse_ms;      /* Since then a standby has wal_init_zero off; 0: it has not. ... */
+    bool awaits_stop;        /* ... It is for the stop of its primary; see new_segment_uv.h. */
+    uint32_t slot_lines_crc; /* See local_lacks_slot_lines(). */
+    uint64_t keep_bytes;     /* The least wal_keep_size; see backup/archive/retain.c. */
     char *end_command; /* A recovery_end_command of PostgreSQL's own files; NULL: none is known. */
     char given_standby_slots[PG_SYNC_SIZE]; /* The user's list, as far as it fits. */
     bool has_generated_hba;                 /* The last files had a pg_hba.conf. */
