@@ -28,12 +28,15 @@ import lab
 import machine
 import overhead
 import pgbouncers
+import plain_change
 import pools
 import production
 import scenarios
+import storm
 import systems
 from application_cases import (
-    AIMED, COUNTED, FAULTS, FLOOR, IDLE, OVERHEAD, POWER_CUT, TIMED, Case, Trial,
+    AIMED, COUNTED, FAULTS, FLOOR, IDLE, OVERHEAD, PLAIN, POWER_CUT, STORMS, TIMED, Case, Trial,
+    trials_of,
 )
 from deployments import DIRECT_WAYS, WAYS, Deployment
 from pools import DRIVERS, LOADS, Result
@@ -41,7 +44,7 @@ from pools import DRIVERS, LOADS, Result
 RESULTS = lab.ROOT / "build/bench/application.json"
 LOGS = lab.ROOT / "build/bench/application-logs"
 USUAL_SYSTEMS = ["pgbaton", "release", "patroni-fastest"]
-MINUTES = 19  # The longest run takes one more.
+MINUTES = 59  # The longest run takes one more.
 # All in seconds.
 CAP = 40  # Patroni's failover, the checks of its HAProxy and the pauses of a pool fit into it.
 WARM_UP = 0.5
@@ -53,43 +56,51 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench.py --application", description=__doc__)
     parser.add_argument("--systems", nargs="+", choices=list(deployments.SYSTEMS),
                         help=f"(default {' '.join(USUAL_SYSTEMS)})")
-    parser.add_argument("--faults", nargs="+", choices=[*FAULTS, IDLE, OVERHEAD],
-                        help=f"{IDLE} is the cost of a primary beside two HAProxies, and "
+    parser.add_argument("--faults", nargs="+", choices=[*FAULTS, PLAIN, IDLE, OVERHEAD],
+                        help=f"{PLAIN} is a switchover and a crash of PostgreSQL without a "
+                        f"manager, {IDLE} is the cost of a primary beside two HAProxies, and "
                         f"{OVERHEAD} is what many sessions add to the daemons")
     parser.add_argument("--ways", nargs="+", choices=list(WAYS))
     parser.add_argument("--loads", nargs="+", choices=list(LOADS))
     parser.add_argument("--drivers", nargs="+", choices=list(DRIVERS),
-                        help="they go through each fault together")
+                        help="each goes through each fault alone")
     parser.add_argument("--runs", type=int, default=5,
                         help="of each row with a time, or of each case that you name (default 5)")
     parser.add_argument("--other-runs", type=int, default=2, metavar="RUNS",
                         help="of patch day, unless you name it (default 2)")
-    parser.add_argument("--minutes", type=int,
+    parser.add_argument("--minutes", type=float,
                         help=f"no run begins later (default {MINUTES} for a call that writes the "
                         "pages, and no limit otherwise)")
     parser.add_argument("--cap", type=int, default=CAP, metavar="SECONDS",
                         help=f"how long a run waits for the throughput (default {CAP})")
     parser.add_argument("--timeline", action="store_true",
                         help="print where the time of each run goes")
+    parser.add_argument("--append", action="store_true",
+                        help="add the runs to the results of the last call")
     parser.add_argument("--report", action="store_true",
                         help="only write the pages anew, from the results of the last call")
     options = parser.parse_args(words)
     for name in ("runs", "other_runs", "cap", "minutes"):
         if (value := getattr(options, name)) is not None and value < 1:
             parser.error(f"--{name.replace('_', '-')}: the least is 1")
-    if options.report and not RESULTS.exists():
-        parser.error(f"--report: there is no {RESULTS}; measure first")
+    for name in ("report", "append"):
+        if getattr(options, name) and not RESULTS.exists():
+            parser.error(f"--{name}: there is no {RESULTS}; measure first")
     names_cases = bool(options.faults or options.ways or options.loads or options.drivers)
     options.is_whole = not (names_cases or options.systems)
     options.systems = list(dict.fromkeys(options.systems or USUAL_SYSTEMS))
     options.minutes = options.minutes or (MINUTES if options.is_whole else math.inf)
     options.has_overhead = OVERHEAD in (options.faults or [])
     options.has_idle = not names_cases or IDLE in (options.faults or [])
+    options.has_plain = not names_cases or PLAIN in (options.faults or [])
     if names_cases:
         options.rounds = [named_trials(options)] * options.runs
     else:  # If the time runs out, it is the slow power cuts that have fewer runs.
         options.rounds = ([TIMED] * options.runs + [[COUNTED]] * options.other_runs
                           + [[POWER_CUT]] * options.runs)
+    trials = [trial for each in options.rounds for trial in each]
+    options.used_ways = {way for trial in trials for way in trial.ways}
+    options.max_connections = deployments.MAX_CONNECTIONS if options.has_overhead else None
     return options
 
 
@@ -97,8 +108,9 @@ def named_trials(options: argparse.Namespace) -> list[Trial]:
     """An option that is left out has the values of the rows with an aim."""
     named = (options.faults or AIMED, options.ways or DIRECT_WAYS, options.loads or ["ordinary"])
     drivers = tuple(dict.fromkeys(options.drivers or DRIVERS))
-    return [Trial(fault, (way,), load, drivers) for fault, way, load
-            in itertools.product(*map(dict.fromkeys, named)) if fault in FAULTS]
+    return list(dict.fromkeys(
+        trial for fault, way, load in itertools.product(*named) if fault in FAULTS
+        for trial in trials_of(fault, way, load, drivers)))
 
 
 # --- One run ---
@@ -217,12 +229,12 @@ def timeline(run: Result) -> str:
 class System:
     """The runs of one system. They share a cluster for as long as nothing fails."""
 
-    def __init__(self, name: str, options: argparse.Namespace) -> None:
+    def __init__(self, name: str, options: argparse.Namespace, earlier: Result | None) -> None:
         self.name = name
         self.options = options
         self.deployment: Deployment | None = None
         self.starts_left = 3
-        self.found: Result = {"title": systems.SYSTEMS[name][0], "cases": {}}
+        self.found: Result = earlier or {"title": systems.SYSTEMS[name][0], "cases": {}}
 
     def close(self) -> None:
         if self.deployment is not None:
@@ -249,9 +261,9 @@ class System:
         if self.starts_left == 0:
             raise RuntimeError("not run, because the cluster does not start")
         self.starts_left -= 1
-        self.deployment = deployments.SYSTEMS[self.name]()
+        self.deployment = deployments.SYSTEMS[self.name](self.options.max_connections)
         with production.at_most(STEP, self.deployment.cluster):
-            self.deployment.open()
+            self.deployment.open(self.options.used_ways)
         self.starts_left += 1
         self.found["version"] = self.deployment.version()
         if self.name == "release":
@@ -265,20 +277,24 @@ class System:
 
     def takes(self, trial: Trial) -> bool:
         """A cluster that has never started may offer any way, so each of its runs fails. The floor
-        is that of PostgreSQL and the pool, so the first system is enough for it."""
+        is that of PostgreSQL and the pool, so the first system is enough for it. With Patroni no
+        login waits, so it has no storm."""
         is_first = self.name == self.options.systems[0]
         has_ways = set(trial.ways) <= set(self.found.get("ways", WAYS))
-        return has_ways and (is_first or trial.fault != FLOOR)
+        has_storms = deployments.SYSTEMS[self.name] is not deployments.Patroni
+        return (has_ways and (is_first or trial.fault != FLOOR)
+                and (has_storms or trial.fault not in STORMS))
 
     def run(self, trial: Trial) -> None:
         fault, cap, begun = FAULTS[trial.fault], self.options.cap, time.monotonic()
         runs = {key: self.found["cases"].setdefault(key, [])
                 for key in map(" ".join, trial.cases())}
         number = 1 + max(map(len, runs.values()))
-        what = "-".join((trial.fault, *trial.ways, trial.load, str(number)))
+        what = "-".join((trial.fault, *trial.ways, trial.load, *trial.drivers, str(number)))
         folder = LOGS / self.name / what
-        folder.mkdir(parents=True)
-        run = self.attempt(what, STEP + cap, lambda on: measure(on, trial, cap, folder))
+        folder.mkdir(parents=True, exist_ok=True)
+        how = storm.measure if trial.fault in STORMS else measure
+        run = self.attempt(what, STEP + cap, lambda on: how(on, trial, cap, folder))
         for key, earlier in runs.items():
             earlier.append(run if "error" in run else {
                 "serves": run["serves"], "steps": run["steps"], **run["cases"][key]})
@@ -332,9 +348,16 @@ def measure_all(options: argparse.Namespace, results: Result, save: Callable[[],
     """The systems take turns. A round has each case once, so a drift of the machine's speed
     affects all systems alike."""
     end = time.monotonic() + options.minutes * 60
+    if options.has_plain:
+        print("plain PostgreSQL", flush=True)
+        for fault, runs in plain_change.measure(list(AIMED), options.runs).items():
+            results.setdefault(PLAIN, {}).setdefault(fault, []).extend(runs)
+        save()
+    if not (options.used_ways or options.has_idle or options.has_overhead):
+        return
     with contextlib.ExitStack() as undo:
-        chosen = [undo.enter_context(contextlib.closing(System(name, options)))
-                  for name in options.systems]
+        chosen = [undo.enter_context(contextlib.closing(
+            System(name, options, results["systems"].get(name)))) for name in options.systems]
         for system in chosen:
             results["systems"][system.name] = system.found
             print(f"{system.found['title']}: the cluster starts", flush=True)
@@ -367,8 +390,9 @@ def prepare(options: argparse.Namespace) -> None:
     pgbouncers.program()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 8192), most))  # For overhead.py.
-    shutil.rmtree(LOGS, ignore_errors=True)
-    LOGS.mkdir(parents=True)
+    if not options.append:
+        shutil.rmtree(LOGS, ignore_errors=True)
+    LOGS.mkdir(parents=True, exist_ok=True)
 
 
 def main(words: list[str], page: pathlib.Path) -> int:
@@ -384,7 +408,7 @@ def main(words: list[str], page: pathlib.Path) -> int:
         "JDBC driver": "libpostgresql-jdbc-java", "HikariCP": "libhikaricp-java",
         "vip-manager": "vip-manager",
     }
-    results: Result = {
+    results: Result = json.loads(RESULTS.read_text()) if options.append else {
         "machine": machine.describe(),
         "versions": {title: machine.package(name) for title, name in packages.items()}
         | {"PgBouncer": pgbouncers.version()},

@@ -2,7 +2,7 @@
 
 import contextlib
 import itertools
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from deployments import DIRECT_WAYS, Deployment
@@ -43,6 +43,10 @@ class Trial(NamedTuple):
 
 FLOOR = "floor"
 PATCH_DAY = "patch-day"
+PLAIN = "plain"  # The faults with an aim, in PostgreSQL without a manager.
+# Switchovers without an application, in which this many logins wait.
+STORM, CALM = "storm", "one-login"
+STORMS = {STORM: 1000, CALM: 1}
 # These two are measurements without a fault.
 IDLE = "idle"
 OVERHEAD = "overhead"
@@ -64,14 +68,25 @@ FAULTS["power-backup"] = FAULTS["power"]._replace(
 FAULTS[PATCH_DAY] = Fault(
     "patch day", Deployment.reboot, is_planned=True, before=Deployment.reboot_replicas)
 FAULTS[FLOOR] = Fault("the floor", Deployment.end_sessions, is_planned=True)
+FAULTS |= {name: FAULTS["switchover"] for name in STORMS}
 
 # The faults for which the project has an aim beside Patroni and the last release.
 AIMED = ("switchover", "crash")
+
+
+def trials_of(fault: str, way: str, load: str, drivers: Iterable[str]) -> list[Trial]:
+    """One client at a time. A storm has a client of its own."""
+    if fault in STORMS:
+        return [Trial(fault, (way,), drivers=("login",))]
+    return [Trial(fault, (way,), load, (driver,)) for driver in drivers]
+
+
 TIMED = [
-    *(Trial(fault, (way,)) for fault in (*AIMED, FLOOR) for way in DIRECT_WAYS),
-    Trial("switchover", ("pgbouncer",)),
+    *(trial for fault in (*AIMED, FLOOR, *STORMS) for way in DIRECT_WAYS
+      for trial in trials_of(fault, way, "ordinary", DRIVERS)),
+    *trials_of("switchover", "pgbouncer", "ordinary", DRIVERS),
 ]
 # Its errors are counted, and its time is not shown.
 COUNTED = Trial(PATCH_DAY, ("pgbouncer-client",))
 # Each run needs a minute, so one serves both ways.
-POWER_CUT = Trial("power", DIRECT_WAYS)
+POWER_CUT = Trial("power", DIRECT_WAYS, drivers=("psycopg",))

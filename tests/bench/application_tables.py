@@ -6,9 +6,13 @@ import pathlib
 import statistics
 from collections.abc import Iterator
 
+import change_tables
 import overhead
 import report
-from application_cases import AIMED, COUNTED, FAULTS, FLOOR, IDLE, OVERHEAD, PATCH_DAY, Case
+from application_cases import (
+    AIMED, COUNTED, FAULTS, FLOOR, IDLE, OVERHEAD, PATCH_DAY, STORMS, Case,
+)
+from change_tables import OURS, verdict
 from deployments import DIRECT_WAYS, WAYS
 from pools import DRIVERS, LOADS, Result
 
@@ -16,9 +20,10 @@ BEGIN = "<!-- `make bench BENCH=--application` writes from here. -->\n"
 END = "<!-- `make bench BENCH=--application` writes to here. -->\n"
 AIMS_PAGE = "dev/benchmark.md"  # Beside the page of the users.
 
-OURS, RELEASE, PATRONI = "pgbaton", "release", "patroni-fastest"
+RELEASE, PATRONI = "release", "patroni-fastest"
 # The most that our time may be, as a share of theirs.
 SHARES = {PATRONI: 0.2, RELEASE: 1.1}
+ABOVE_FLOOR = 0.25  # Seconds. A time this near to the client's floor meets Patroni's share too.
 MORE_PERCENT = 1  # Of a core, which an idle primary may need beyond that of the last release.
 
 
@@ -31,7 +36,7 @@ def runs_of(results: Result, system: str, case: Case) -> list[Result]:
 
 
 def measured_cases(results: Result) -> Iterator[Case]:
-    faults = dict.fromkeys([*AIMED, *FAULTS])
+    faults = [fault for fault in dict.fromkeys([*AIMED, *FAULTS]) if fault not in STORMS]
     for load, fault, way, driver in itertools.product(LOADS, faults, WAYS, DRIVERS):
         case = Case(fault, way, load, driver)
         if any(runs_of(results, system, case) for system in results["systems"]):
@@ -70,10 +75,6 @@ def seconds(runs: list[Result], cap: int) -> str:
     hung = max(run["hung"] for run in good(runs))
     hanging = f"; up to {hung} sessions hang" if hung else ""
     return f"{text(median(runs))}{spread}{failed}{hanging}"
-
-
-def verdict(is_met: bool) -> str:
-    return "met" if is_met else "**missed**"
 
 
 # --- For users ---
@@ -138,7 +139,9 @@ def share(results: Result, case: Case, other: str) -> str:
     # They may need much longer than the cap.
     ratio = ours / min(theirs, results["cap"])
     bound = "below " if theirs == math.inf else ""
-    return f"{bound}{ratio:.2f}, {verdict(ratio <= SHARES[other])}"
+    floor = median(runs_of(results, OURS, case._replace(fault=FLOOR)))
+    is_near_floor = other == PATRONI and ours <= floor + ABOVE_FLOOR
+    return f"{bound}{ratio:.2f}, {verdict(ratio <= SHARES[other] or is_near_floor)}"
 
 
 def aims_table(results: Result) -> str:
@@ -154,7 +157,7 @@ def aims_table(results: Result) -> str:
                 share(results, case, PATRONI), share(results, case, RELEASE),
                 f"{total(runs, 'errors')} / {total(runs, 'open')}"])
     head = ["fault", "way", "client", "the floor, seconds", "above the floor, seconds",
-            f"share of Patroni's time; aim {SHARES[PATRONI]}",
+            f"share of Patroni's time; aim {SHARES[PATRONI]}, or {ABOVE_FLOOR} s above the floor",
             f"share of the last release's time; aim {SHARES[RELEASE]}", "errors / open"]
     return str(report.table(head, rows)) if rows else ""
 
@@ -201,7 +204,8 @@ def other_aims_table(results: Result) -> str:
 
 
 def aims(results: Result) -> str:
-    return "\n".join(filter(None, (aims_table(results), other_aims_table(results))))
+    tables = (*change_tables.tables(results), aims_table(results), other_aims_table(results))
+    return "\n".join(filter(None, tables))
 
 
 # --- All of it ---

@@ -65,8 +65,10 @@ def read(path, offset=0):
 class Logs:
     """The logs of a cluster from now on."""
 
-    def __init__(self, cluster):
-        self.offsets = {node.log: node.log.stat().st_size for node in cluster.nodes.values()}
+    def __init__(self, cluster=None, files=()):
+        """Without a cluster, those of plain servers."""
+        files = [node.log for node in cluster.nodes.values()] if cluster else files
+        self.offsets = {path: path.stat().st_size for path in files}
         epochs = [epoch for path in self.offsets for _, epoch, _ in read(path) if epoch]
         self.epoch = max(epochs, default=0)
 

@@ -11,7 +11,7 @@ import shutil
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import empty_machine
@@ -87,7 +87,9 @@ class Deployment(abc.ABC):
     def start_services(self, name: str) -> None:
         """Boots a machine on which no process is left."""
 
-    def open(self) -> None:
+    def open(self, ways: Iterable[str] = WAYS) -> None:
+        """Only these ways need to work afterwards."""
+        self.ways = tuple(way for way in self.ways if way in DIRECT_WAYS or way in ways)
         self.install()
         self.changed = time.monotonic()
         self.wait_until_ready()
@@ -242,7 +244,7 @@ class SetupLab(systems.QuorumLab):
 class Baton(Deployment):
     """What `setup` and `join` of one build make on empty machines."""
 
-    ways = tuple(WAYS)
+    ways: tuple[str, ...] = tuple(WAYS)
     steady_seconds = systems.STEADY_SECONDS
 
     def __init__(
@@ -282,6 +284,14 @@ class Baton(Deployment):
         self.cluster.wait_until_ready()
         if self.max_connections is not None:
             self._set_max_connections(settings["scope"])
+        if self.has_pgbouncers():
+            self._enable_pgbouncers()
+
+    def has_pgbouncers(self) -> bool:
+        """The cluster of the quick start has none."""
+        return self.ways != DIRECT_WAYS
+
+    def _enable_pgbouncers(self) -> None:
         for name, machine in self.machines.items():
             self.cluster.wait_until_ready()
             pgbouncers.install(machine)
@@ -386,17 +396,20 @@ class Baton(Deployment):
         self.run(name, "systemctl", "enable", "--now", "pgbaton")
 
     def stop_services(self, name: str) -> None:
-        self.run(name, "systemctl", "stop", pgbouncers.WATCH_UNIT)
+        if self.has_pgbouncers():
+            self.run(name, "systemctl", "stop", pgbouncers.WATCH_UNIT)
         self.stop_daemon(name)
-        self.run(name, "systemctl", "stop", pgbouncers.UNIT)
+        if self.has_pgbouncers():
+            self.run(name, "systemctl", "stop", pgbouncers.UNIT)
 
     def start_services(self, name: str) -> None:
         machine = self.machines[name]
         machine.cut_power()
         machine.boot()
         mount_repository(machine)
-        pgbouncers.install(machine)
-        self.run(name, "systemctl", "boot", pgbouncers.UNIT)
+        if self.has_pgbouncers():
+            pgbouncers.install(machine)
+            self.run(name, "systemctl", "boot", pgbouncers.UNIT)
         self.start_daemon(name)
 
 
@@ -405,9 +418,10 @@ class Patroni(Deployment):
 
     ways = DIRECT_WAYS
 
-    def __init__(self) -> None:
+    def __init__(self, max_connections: int | None) -> None:
         cluster = systems.FullPatroniLab(systems.PATRONI_FASTEST)
         super().__init__(cluster, cluster.settings_text)
+        self.max_connections = max_connections
         self.vip_managers: dict[str, Any] = {}
 
     def version(self) -> str:
@@ -418,7 +432,7 @@ class Patroni(Deployment):
         self.cluster.etcd_options = {"enable-v2": "true"}
         nodes = self.cluster.nodes
         hosts = [f"{node.address}:{systems.ETCD_CLIENT_PORT}" for node in nodes.values()]
-        parameters = {"max_connections": MAX_CONNECTIONS, "shared_buffers": None}
+        parameters = {"max_connections": self.max_connections, "shared_buffers": None}
         for name, node in nodes.items():
             node.change_settings({
                 "scope": "bench", "etcd3": None, "etcd": {"hosts": hosts},
@@ -469,10 +483,12 @@ class Patroni(Deployment):
                 stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
 
 
-# The names are those of systems.SYSTEMS, which has their titles.
-SYSTEMS: dict[str, Callable[[], Deployment]] = {
-    "pgbaton": lambda: Baton(lab.BUILD),
-    "pgbaton-bare": lambda: Baton(lab.BUILD, is_shipped=False),
-    "release": lambda: Baton(pathlib.Path(systems.release_daemon()[0]).parent),
+# The names are those of systems.SYSTEMS, which has their titles. Each takes max_connections, or
+# None for the system's default.
+SYSTEMS: dict[str, Callable[[int | None], Deployment]] = {
+    "pgbaton": lambda most: Baton(lab.BUILD, max_connections=most),
+    "pgbaton-bare": lambda most: Baton(lab.BUILD, is_shipped=False, max_connections=most),
+    "release": lambda most: Baton(
+        pathlib.Path(systems.release_daemon()[0]).parent, max_connections=most),
     "patroni-fastest": Patroni,
 }

@@ -76,9 +76,9 @@ class Server:
             cursor.execute(query)
             return cursor.fetchall() if cursor.description else []
 
-    def wait_until(self, query):
+    def wait_until(self, query, seconds=DEADLINE):
         """Until the query says true; a server that is not there yet says nothing."""
-        end = time.monotonic() + DEADLINE
+        end = time.monotonic() + seconds
         while True:
             with contextlib.suppress(psycopg2.Error):
                 if self.sql(query) == [(True,)]:

@@ -40,6 +40,10 @@ PAUSE = 0.05  # A session of a pool waits for this long after an error.
 WINDOW = 1.0  # Over this time the usual throughput is measured, and a throughput has to last.
 HANG = 3.0
 
+# Two moments of a run. The second leaves out the time for which that transaction sleeps.
+LAST_COMMIT = "last commit of the old primary"
+FIRST_COMMIT = "first transaction that succeeds begins"
+
 # For how long a transaction sleeps in the server. Its session rests until its next turn.
 LOADS = {"ordinary": PERIOD / 10, "busy": PERIOD}
 
@@ -197,12 +201,12 @@ class Application:
         regained_at = regained(self.new, self.usual, now)
         back = None if regained_at is None else regained_at - self.work
         moments = {
-            "last commit of the old primary": self.old[-1],
+            LAST_COMMIT: self.old[-1],
             "first error": self.errors[0][0] if self.errors else None,
             "last error": self.errors[-1][0] if self.errors else None,
             "first failed login": self.refusals[0][0] if self.refusals else None,
             "last failed login": self.refusals[-1][0] if self.refusals else None,
-            "first transaction that succeeds begins": self.new[0] - self.work if self.new else None,
+            FIRST_COMMIT: self.new[0] - self.work if self.new else None,
             "90 % are back": back,
         }
         found: Result = {
@@ -218,4 +222,6 @@ class Application:
                 text for _, text in self.errors + self.refusals).most_common(4)),
             "moments": {name: at - fault for name, at in moments.items() if at is not None},
         }
+        if self.new:
+            found["gap"] = self.new[0] - self.work - self.old[-1]
         return found if back is None else found | {"back": max(0.0, back - stopped)}
