@@ -955,7 +955,7 @@ class Lab:
         """HAProxy on the client, with the shipped settings, until the end of the block."""
         text = open_to_the_network((ROOT / "conf/haproxy.cfg").read_text())
         text = re.sub(r"10\.0\.0\.(?=\d+:)", net.SUBNET, text)
-        text = text.replace("OPTIONS /primary", f"OPTIONS {primary_check}")
+        text = text.replace(" /primary?", f" {primary_check}?")
         text = text.replace("uri-lf /replica?", f"uri-lf {replica_check}")
         text = re.sub(r" *server n3 .*\n", self._servers_from_the_third_on, text)
         settings = self.dir / "haproxy.cfg"
