@@ -9,6 +9,7 @@ With --application it measures what real drivers and pools see; see `--applicati
 With --errors it counts the errors of each way in each event; see `--errors --help`.
 With --backups it measures backups and restores; see `--backups --help`.
 With --segments it measures a restore from large archives.
+With --scale it measures commands, routes and an idle node on a large cluster; see `--scale --help`.
 With --tls it measures what TLS for replication costs under pgbench.
 """
 
@@ -40,6 +41,7 @@ import lab  # noqa: E402
 import machine  # noqa: E402
 import production  # noqa: E402
 import report  # noqa: E402
+import scale  # noqa: E402
 import scenarios  # noqa: E402
 import segments  # noqa: E402
 import systems  # noqa: E402
@@ -234,6 +236,8 @@ def main():
         return errors.main([word for word in sys.argv[1:] if word != "--errors"], CLIENTS_PAGE)
     if "--segments" in sys.argv:
         return segments.main([word for word in sys.argv[1:] if word != "--segments"])
+    if "--scale" in sys.argv:
+        return scale.main([word for word in sys.argv[1:] if word != "--scale"])
     if "--tls" in sys.argv:
         return tls_cost.main([word for word in sys.argv[1:] if word != "--tls"])
     if "--backups" in sys.argv:
