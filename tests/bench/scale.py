@@ -1,7 +1,7 @@
 """What the commands, the routes and an idle daemon cost on a small and on a large cluster.
 
-`make bench BENCH=--scale` prints the tables of docs/dev/scale.md, and changes no page. The first run
-builds the data, which takes a minute and 4 GB. The large cluster needs about 6 GB of memory.
+`make bench BENCH=--scale` prints the tables of docs/dev/scale.md, and changes no page. The first
+run builds the data, which takes a minute and 4 GB. The large cluster needs about 6 GB of memory.
 """
 
 import argparse
@@ -56,7 +56,7 @@ def slots(size: Size) -> Result:
 
 
 class ScaleLab(systems.QuorumLab):
-    """Each node has an overlay of the same data, so nothing is copied and the data stay as built."""
+    """Each node has an overlay of the same data, so nothing is copied and nothing changes."""
 
     def __init__(self, programs: pathlib.Path, size: Size, data: pathlib.Path) -> None:
         network = f"{lab.net.SUBNET}0/24"
@@ -203,7 +203,7 @@ def routes(cluster: ScaleLab) -> Result:
 
 
 def run(cluster: ScaleLab, primary: str, command: str) -> Result:
-    """Milliseconds of one command on the primary's node, and of the processor in its own processes."""
+    """Milliseconds of one command on the primary's node, and of its own processor time."""
     before, begun = children_seconds(), time.monotonic()
     done = cluster.ctl(*command.split(), on=primary, check=False)
     took = time.monotonic() - begun
@@ -287,8 +287,8 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--seconds", type=int, default=60, help="of the idle time (default 60)")
     parser.add_argument("--turns", type=int, default=5, help="of each command (default 5)")
     parser.add_argument("--data", type=pathlib.Path, default="/var/tmp/pgbaton-scale",
-                        help="keeps the data for later runs; the user postgres must be able to enter "
-                        "it (default %(default)s)")
+                        help="keeps the data for later runs; the user postgres must be able to "
+                        "enter it (default %(default)s)")
     options = parser.parse_args(words)
     if min(options.seconds, options.turns) < 1 or options.settle < 0:
         parser.error("--seconds and --turns must be at least 1, and --settle at least 0")

@@ -136,7 +136,8 @@ def test_all_databases_can_be_busy_through_one_node_and_direct_logins_still_work
         sessions = [stack.enter_context(contextlib.closing(site.connect("n1", database)))
                     for database in DATABASES * 14]
         for database in DATABASES:
-            holder = locks.enter_context(contextlib.closing(site.connect(host, database, port=5432)))
+            holder = locks.enter_context(contextlib.closing(
+                site.connect(host, database, port=5432)))
             holder.cursor().execute("SELECT pg_advisory_xact_lock(1)")
         clients = [pool.submit(work, session) for session in sessions]
         wait_for(lambda: site.sql(blocked) == str(8 * len(DATABASES)), "full pools and reserves")

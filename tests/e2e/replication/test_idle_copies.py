@@ -31,7 +31,8 @@ def test_after_a_restart_a_copy_is_ready_without_a_login_in_its_database(lab):
     lab.ctl("restart", "demo", replica, "--force")
     lab.wait_for(lambda: log.read_text().count(READY) > before, "a ready copy after the restart")
     lab.wait_until_healthy()
-    lab.wait_for(lambda: "slot_copy_unready" not in lab.ctl("list", on=primary).stdout, "no warning")
+    lab.wait_for(lambda: "slot_copy_unready" not in lab.ctl("list", on=primary).stdout,
+                 "no warning")
     hand_over(lab, replica)
     lab.sql(replica, "ALTER DATABASE shop ALLOW_CONNECTIONS true")
     changes = lab.sql(shop(lab, replica),

@@ -92,8 +92,8 @@ def in_a_transaction_at_a_crowded_primary(machine, primary):
     with connect(machine) as session:
         session.cursor().execute("SELECT pg_current_xact_id()")
         net.run("ip", "netns", "exec", primary.net.prefix + primary.name, "iptables", "-w", "-A",
-                "INPUT", "-p", "tcp", "--syn", "--dport", str(POSTGRES_PORT), "-s", address(machine),
-                "-j", "DROP")
+                "INPUT", "-p", "tcp", "--syn", "--dport", str(POSTGRES_PORT), "-s",
+                address(machine), "-j", "DROP")
         try:
             sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename ="
                          f" 'pgbaton_pooler' AND client_addr = '{address(machine)}'", "postgres")
@@ -132,7 +132,8 @@ def test_working_connections_keep_the_port_open_until_they_are_cut_too(nodes):
 
 def test_a_second_heading_in_the_local_settings_is_reported_and_refused_with_its_line(nodes):
     machine, _, primary = nodes
-    local, more = (machine.root / "etc/pgbouncer" / name for name in ("pgbaton-local.ini", "my.ini"))
+    folder = machine.root / "etc/pgbouncer"
+    local, more = folder / "pgbaton-local.ini", folder / "my.ini"
     before = local.read_text()
     local.write_text(f"{before};[pgbouncer]\n  [pgbouncer]\r\nmax_client_conn = 500\n")
     place = "line 3 of /etc/pgbouncer/pgbaton-local.ini repeats the heading [pgbouncer]"
