@@ -161,12 +161,14 @@ def test_probes_end_the_sessions_that_no_report_has(lab: Lab) -> None:
             return stack.enter_context(socket.create_server(("", POOLER_PORT)))
 
     def count_new_connections() -> int:
-        return int(re.findall(r"--ctstate NEW -c (\d+) ", run(lab, new, "iptables -w -v -S INPUT"))[0])
+        [count] = re.findall(r"--ctstate NEW -c (\d+) ", run(lab, new, "iptables -w -v -S INPUT"))
+        return int(count)
 
     for host in ("strict", *lab.replicas()):
         drop_invalid(lab, host)
     for name in lab.replicas():  # What `ufw limit` counts.
-        run(lab, name, f"iptables -w -A INPUT -p tcp --dport {POOLER_PORT} -m conntrack --ctstate NEW")
+        run(lab, name,
+            f"iptables -w -A INPUT -p tcp --dport {POOLER_PORT} -m conntrack --ctstate NEW")
     with contextlib.ExitStack() as stack:
         door = open_door(lab.wait_for_primary())
         near, far = connect(49500), connect(32770)

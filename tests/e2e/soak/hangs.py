@@ -1,9 +1,9 @@
 """Power cuts and hung daemons after which no request hangs; see `make hangs`.
 
-The cluster is the shipped one. A client logs in at the virtual IP for each request, with the defaults
-of its driver and kernel: no timeout, and the first keepalive after two hours. CUTS and HANGS say how
-many faults there are. The lost primary stays away until each request from before its loss has ended.
-One that has not ended after LIMIT_SECONDS counts as hung.
+The cluster is the shipped one. A client logs in at the virtual IP for each request, with the
+defaults of its driver and kernel: no timeout, and the first keepalive after two hours. CUTS and
+HANGS say how many faults there are. The lost primary stays away until each request from before its
+loss has ended. One that has not ended after LIMIT_SECONDS counts as hung.
 """
 
 import contextlib
