@@ -625,6 +625,50 @@ static const struct metric own[] = {
         unconfirmed_commits, "Commits that did not wait for synchronous replicas.", unconfirmed),
 };
 
+static struct value repository_up(const struct pg_repository *repository)
+{
+    return of_flag((repository->flags & PG_REPOSITORY_FAILS) == 0);
+}
+
+static struct value repository_encrypted(const struct pg_repository *repository)
+{
+    return of_flag((repository->flags & PG_REPOSITORY_ENCRYPTS) != 0);
+}
+
+static struct value repository_last(const struct pg_repository *repository)
+{
+    return of_ms(repository->last_wall_ms);
+}
+
+static struct value repository_end(const struct pg_repository *repository)
+{
+    return of_ms(repository->window.to_wall_ms);
+}
+
+/* clang-format off */
+#define REPOSITORY_GAUGE(name, help, get) {#name, help, get}
+/* clang-format on */
+
+/* These have a sample for each repository, if there are several. */
+static const struct repository_metric {
+    const char *name;
+    const char *help;
+    struct value (*get)(const struct pg_repository *repository);
+} of_repositories[] = {
+    REPOSITORY_GAUGE(
+        repository_up, "1 if this backup repository can be read, else 0.", repository_up),
+    REPOSITORY_GAUGE(
+        repository_encrypted, "1 if this backup repository is encrypted, else 0.",
+        repository_encrypted),
+    REPOSITORY_GAUGE(
+        repository_backup_timestamp_seconds,
+        "When the last backup in this repository ended; 0 if there is none.", repository_last),
+    REPOSITORY_GAUGE(
+        repository_window_end_timestamp_seconds,
+        "The latest time that a restore from this repository is known to reach, or 0.",
+        repository_end),
+};
+
 static void add_label(struct text *out, const char *value)
 {
     for (; *value != '\0'; value++) {
@@ -733,6 +777,27 @@ static void print_findings(const struct metric *metric, const struct show *show,
     }
 }
 
+static void print_repositories(
+    const struct repository_metric *metric, const struct show *show, struct text *out)
+{
+    const struct pg_repository *all = show_backups(show)->repositories;
+
+    if (all[0].flags != 0) {
+        add_head(
+            out, PRODUCT_NAME "_", &(struct metric){.name = metric->name, .help = metric->help});
+    }
+    for (uint32_t i = 0; i < PG_REPOSITORIES; i++) {
+        if (all[i].flags != 0) {
+            text_addf(out, PRODUCT_NAME "_%s{scope=\"", metric->name);
+            add_label(out, show->scope);
+            text_add(out, "\",name=\"");
+            add_label(out, show->name);
+            text_addf(out, "\",repository=\"repo%" PRIu32 "\"} ", i + 1);
+            add_value(out, metric->get(&all[i]));
+        }
+    }
+}
+
 /* A metric without a sample is left out as a whole. */
 static void print_metric(
     const char *prefix, const struct metric *metric, const struct show *show, struct text *out)
@@ -769,5 +834,8 @@ void metrics_print(const struct show *show, struct text *out)
         } else {
             print_metric(PRODUCT_NAME "_", &own[i], show, out);
         }
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(of_repositories); i++) {
+        print_repositories(&of_repositories[i], show, out);
     }
 }

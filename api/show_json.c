@@ -730,13 +730,48 @@ static void put_tested(json_t *backup, const struct ha_member_view *tester)
     put(backup, "tested", item);
 }
 
+static void put_known_time(json_t *item, const char *key, uint64_t wall_ms)
+{
+    char time[WHEN_SIZE];
+
+    if (wall_ms != 0) {
+        when_print(wall_ms, 'T', time);
+        put_text(item, key, time);
+    }
+}
+
+static json_t *make_repositories(const struct pg_backups *backups)
+{
+    json_t *list = new_array();
+
+    for (uint32_t i = 0; i < PG_REPOSITORIES; i++) {
+        const struct pg_repository *one = &backups->repositories[i];
+        char name[sizeof "repo1"];
+        json_t *item;
+
+        if (one->flags == 0) {
+            continue;
+        }
+        item = new_object();
+        text_print(name, sizeof name, "repo%u", (unsigned)i + 1);
+        put_text(item, "name", name);
+        put_flag(item, "reachable", (one->flags & PG_REPOSITORY_FAILS) == 0);
+        put_flag(item, "encrypted", (one->flags & PG_REPOSITORY_ENCRYPTS) != 0);
+        put_known_time(item, "last", one->last_wall_ms);
+        put_known_time(item, "from", one->window.from_wall_ms);
+        put_known_time(item, "to", one->window.to_wall_ms);
+        append(list, item);
+    }
+    return list;
+}
+
 static void put_backup(json_t *root, const struct show *show)
 {
     const struct pg_backups *backups = show_backups(show);
     json_t *item;
     char time[WHEN_SIZE];
 
-    if (backups->last_wall_ms == 0 && !backups->is_running) {
+    if (backups->last_wall_ms == 0 && !backups->is_running && backups->repositories[0].flags == 0) {
         return;
     }
     item = new_object();
@@ -753,6 +788,9 @@ static void put_backup(json_t *root, const struct show *show)
     if (backups->verified_wall_ms != 0) {
         when_print(backups->verified_wall_ms / 1000 * 1000, 'T', time);
         put_text(item, "verified", time);
+    }
+    if (backups->repositories[0].flags != 0) {
+        put(item, "repositories", make_repositories(backups));
     }
     put_tested(item, show_last_tester(show));
     put_flag(item, "running", backups->is_running);

@@ -15,7 +15,7 @@ uint32_t backups_place(const struct conf_backup *conf)
     const char *stanza = conf->stanza == NULL ? "" : conf->stanza;
     const char *directory = conf->directory == NULL ? "" : conf->directory;
 
-    return crc32c(crc32c(0, stanza, strlen(stanza)), directory, strlen(directory));
+    return crc32c(crc32c(conf->other_repo, stanza, strlen(stanza)), directory, strlen(directory));
 }
 
 enum backups_owner backups_owner(

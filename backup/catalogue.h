@@ -50,8 +50,9 @@ struct backups_item {
 };
 
 struct backups {
-    bool has_stanza; /* Otherwise only `is_locked` may be set. */
-    bool is_locked;  /* pgBackRest makes a backup on this machine. */
+    bool has_stanza; /* Otherwise only the next two may be set. */
+    bool is_encrypted;
+    bool is_locked; /* pgBackRest makes a backup on this machine. */
     uint64_t system_id;
     uint32_t major;
     uint64_t former_ids[BACKUPS_HISTORY_MAX]; /* Of the last databases before it; 0: none. */
@@ -64,7 +65,7 @@ struct backups {
     struct backups_note damage;   /* When a primary last found new damage, and all that it knew. */
 };
 
-/* A hash of the stanza and the directory. */
+/* A hash of the stanza and its repository. */
 uint32_t backups_place(const struct conf_backup *conf);
 
 enum backups_owner {

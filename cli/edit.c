@@ -399,6 +399,22 @@ static uint64_t describe_reach(const struct conf_backup *backup, struct text *ou
     return reach_ms;
 }
 
+static void tell_other_archive(
+    const struct node *before, const struct node *wanted, struct text *out)
+{
+    static const char key[] = "postgresql.parameters.archive_command";
+    const char *old = node_text(tree_get(before, key));
+    const char *command = node_text(tree_get(wanted, key));
+
+    if (command != NULL && (old == NULL || !text_equal(old, command)) &&
+        strstr(command, "pgbackrest") == NULL) {
+        text_add(
+            out,
+            "Warning: this archive_command replaces that of auto_backup. Unless it runs "
+            "pgBackRest, backups fail, and you cannot restore to any time after this change\n");
+    }
+}
+
 static void tell_reach(
     const struct conf_backup *before, const struct conf_backup *wanted, struct text *out)
 {
@@ -443,6 +459,9 @@ void edit_tell_warnings(
 
     tell_unknown_codes(before, wanted, out);
     tell_reach(&old_backup, &new_backup, out);
+    if (new_backup.stanza != NULL) {
+        tell_other_archive(before, wanted, out);
+    }
     problems_init(&refusals);
     if (!conf_dynamic_validate(tree, wanted, before, &refusals)) {
         return; /* A warning would say that a misspelt key is kept. */

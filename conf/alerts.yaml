@@ -102,6 +102,14 @@ groups:
         annotations:
           summary: "{{ $labels.scope }}: {{ $labels.member }} has the finding {{ $labels.code }}. `pgbatonctl list` says what helps."
 
+      # This metric exists only if pgbackrest.conf names several repositories.
+      - alert: BackupRepositoryIsUnreachable
+        expr: max by (scope, repository) (pgbaton_repository_up) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.scope }}: {{ $labels.repository }} cannot be read, so WAL accumulates on the nodes. `pgbatonctl list` shows why, and its last backup."
+
       # A failed test is a finding, for the rule above. This one is silent until a test has passed.
       - alert: RestoreTestIsOverdue
         expr: time() - (max by (scope) (pgbaton_backup_tested_timestamp_seconds) > 0) > 15 * 86400

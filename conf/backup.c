@@ -40,6 +40,11 @@ static bool read_time_of_day(const char *text, int64_t *ms)
     return hour < 24 && minutes[0] < '6';
 }
 
+static const char *why_no_time(const char *text, int64_t *ms)
+{
+    return read_time_of_day(text, ms) ? NULL : "give a time of day in UTC, such as \"02:00\"";
+}
+
 static bool refuses(
     const struct node *section, const char *key, const char *why, struct problems *problems)
 {
@@ -55,9 +60,8 @@ void backup_settle(struct conf_dynamic *dynamic, struct problems *problems)
 {
     const struct node *section = tree_get(dynamic->root, BACKUP_SECTION);
     struct conf_backup *backup = &dynamic->backup;
-    const char *why_no_time = read_time_of_day(backup->at, &backup->at_ms)
-                                  ? NULL
-                                  : "give a time of day in UTC, such as \"02:00\"";
+    const char *why_not_at = why_no_time(backup->at, &backup->at_ms);
+    const char *why_not_offsite_at = why_no_time(backup->offsite_at, &backup->offsite_at_ms);
 
     if (backup->stanza == NULL) {
         if (section != NULL && section->count > 0) {
@@ -67,7 +71,8 @@ void backup_settle(struct conf_dynamic *dynamic, struct problems *problems)
         return;
     }
     if (refuses(section, "stanza", backup_why_no_stanza(backup->stanza), problems) ||
-        refuses(section, "at", why_no_time, problems) ||
+        refuses(section, "at", why_not_at, problems) ||
+        refuses(section, "offsite_at", why_not_offsite_at, problems) ||
         (backup->directory != NULL &&
          refuses(section, "directory", backup_why_no_directory(backup->directory), problems))) {
         backup->stanza = NULL;

@@ -371,6 +371,13 @@ struct conf_backup {
     bool fast;
     bool allow_gap;
     const char *upgraded_from; /* A system identifier. */
+    int64_t offsite_every_ms;  /* 0: further repositories get only WAL. */
+    const char *offsite_at;
+    int64_t offsite_at_ms;
+    int64_t offsite_full_every_ms;
+    /* These two are no keys; see backup/repos.h. */
+    uint32_t other_repo; /* All of the above is about repo2, repo3 or repo4; 0: about repo1. */
+    bool only_archives;
 };
 
 /* Cluster-wide settings. */

@@ -702,6 +702,14 @@
       "If WAL that waits for the archive is about to fill the disk, pgbaton drops it to keep "     \
       "the database running. You cannot restore to a time between then and the next backup. "      \
       "`setup` sets this.")                                                                        \
+    X("auto_backup.offsite_every", "", SECONDS, backup.offsite_every_ms, "0..31536000", "0", NULL, \
+      RELOAD,                                                                                      \
+      "A backup is due this often in each further repository of pgbackrest.conf, such as repo2. "  \
+      "With 0 they receive only WAL. `backup enable repo2` sets 24h.")                             \
+    X("auto_backup.offsite_at", "", TEXT, backup.offsite_at, "", "04:00", NULL, RELOAD,            \
+      "The same as auto_backup.at, for the further repositories.")                                 \
+    X("auto_backup.offsite_full_every", "", SECONDS, backup.offsite_full_every_ms, "0..31536000",  \
+      "7d", NULL, RELOAD, "The same as auto_backup.full_every, for the further repositories.")     \
     X("auto_backup.upgraded_from", "", TEXT, backup.upgraded_from, "", NULL,                       \
       "7301234567890123456", RELOAD,                                                               \
       "The cluster may take over a stanza whose database has this system identifier. "             \

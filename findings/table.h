@@ -550,6 +550,10 @@ ROW(BACKUP_FULL_OVERDUE, BACKUP, WARNING, 0,
 ROW(ARCHIVE_OVERDUE, BACKUP, WARNING, 0,
     "WAL has waited for the archive for 15 minutes, so it fills the disk and no restore has it",
     "if the repository works and is only slow, set archive-async in pgbackrest.conf")
+ROW(BACKUP_CIPHER_MISSING, BACKUP, WARNING, 0,
+    "{*repository} stores backups and WAL unencrypted, although {other} is encrypted",
+    "a stanza's cipher cannot be changed, so on each node set cipher-type, cipher-pass and a new "
+    "path for it in pgbackrest.conf, and run " CTL("backup enable {repository}"))
 ROW(BACKUP_UID_DIFFERS, BACKUP, NOTE, 0,
     "the backups belong to uid {owner}, and PostgreSQL's user has uid {uid} here",
     "if the other nodes have uid {owner}, stop that user's processes here, and give it and its "
@@ -564,10 +568,9 @@ ROW(BACKUP_REACH_SHORT, BACKUP, NOTE, 0,
     "restores go back less than the {days} days of auto_backup.keep_days, because the volume of "
     "the backups was nearly full", "enlarge it, or lower that key")
 ROW(BACKUP_OTHER_REPOSITORY, BACKUP, NOTE, 0,
-    "repo{*number} of pgbackrest.conf gets all WAL, but the daemon makes no backup there, and lets "
-    "nothing expire",
-    "keep a timer on each node that runs " CTL("pgbackrest --repo={number} --expire-auto --type=full backup")
-    "; it succeeds on the primary")
+    "repo{*number} of pgbackrest.conf receives all WAL, but the daemon takes no backups there, so "
+    "nothing expires",
+    "unless a timer of yours does that, run " CTL("backup enable repo{number}"))
 ROW(BACKUP_OPTION_IGNORED, BACKUP, NOTE, 0,
     "pgBackRest warns of its settings: {warning}" PRIVATE("{words}"),
     "correct pgbackrest.conf or its variables, because that option has no effect")

@@ -272,6 +272,23 @@ struct pg_windows {
     } items[PG_WINDOWS_MAX];
 };
 
+/* Older versions of pgBackRest have no more than this, and newer ones are rarely given more. */
+#define PG_REPOSITORIES 4
+
+enum pg_repository_flag {
+    PG_REPOSITORY_EXISTS = 1 << 0, /* pgbackrest.conf names it, and at least one other. */
+    PG_REPOSITORY_FAILS = 1 << 1,
+    PG_REPOSITORY_ENCRYPTS = 1 << 2,
+};
+
+/* One of several repositories. A time is 0 if there is none. */
+struct pg_repository {
+    uint32_t flags;
+    uint64_t looked_wall_ms;
+    uint64_t last_wall_ms;
+    struct pg_window window; /* The newest one. */
+};
+
 /* What this node has found in the repository of auto_backup. A time is 0 if there is none. */
 struct pg_backups {
     uint64_t looked_wall_ms; /* When the last look began that has succeeded. */
@@ -281,6 +298,7 @@ struct pg_backups {
     struct pg_windows windows;
     bool is_damaged; /* Files are damaged or lost, even if a newer backup does without them. */
     bool is_running;
+    struct pg_repository repositories[PG_REPOSITORIES]; /* The fields above are about the first. */
 };
 
 struct pg_facts {

@@ -8,7 +8,7 @@
 #include "backup/archive/state.h"
 #include "base/assert.h"
 
-static archive_end *const ends[ARCHIVE_LANES] = {
+static archive_end *const ends[ARCHIVE_LANE_RELAY] = {
     [ARCHIVE_LANE_NOTE] = archive_end_note,         [ARCHIVE_LANE_BACKLOG] = archive_end_backlog,
     [ARCHIVE_LANE_PARTIAL] = archive_end_partial,   [ARCHIVE_LANE_FORMER] = archive_end_former,
     [ARCHIVE_LANE_WATCH] = archive_end_watch,       [ARCHIVE_LANE_STOP] = archive_end_stop,
@@ -26,7 +26,11 @@ static void end_task(const struct archive_turn *turn, const struct archive_event
     if (task.kind == ARCHIVE_ASK && event->result->outcome == ARCHIVE_DONE) {
         archive_take_answer(turn, &event->result->archiver);
     }
-    ends[event->lane](turn, &task, event->result);
+    if (event->lane >= ARCHIVE_LANE_RELAY) {
+        archive_end_relay(turn, &task, event->result);
+    } else {
+        ends[event->lane](turn, &task, event->result);
+    }
 }
 
 static void take_tick(const struct archive_turn *turn)
@@ -45,6 +49,7 @@ static void take_status(const struct archive_turn *turn)
     }
     archive_age_note(turn);
     archive_tend_backlog(turn);
+    archive_tend_relay(turn);
     archive_tend_overflow(turn);
     archive_tend_watch(turn);
 }
@@ -54,6 +59,7 @@ static void take_closing(const struct archive_turn *turn)
     turn->archive->is_closing = true;
     archive_end_call(turn, ARCHIVE_LANE_BACKLOG);
     archive_end_call(turn, ARCHIVE_LANE_FORMER);
+    archive_forget_relay(turn);
     archive_close_stop(turn);
     archive_close_last_wal(turn);
 }
@@ -71,6 +77,7 @@ static void take_event(const struct archive_turn *turn, const struct archive_eve
         archive_forget_watch(turn);
         archive_forget_pause(turn);
         archive_forget_overflow(turn);
+        archive_forget_relay(turn);
         return;
     case ARCHIVE_NEWS:
         archive_take_news(turn, event);

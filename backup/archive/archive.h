@@ -60,7 +60,8 @@ struct archive_facts {
     bool has_settled_files; /* The control file says where the next recovery begins. */
 
     /* The settings. */
-    uint64_t keep_bytes; /* wal_keep_size, without ARCHIVE_KEEP. */
+    uint64_t keep_bytes;   /* wal_keep_size, without ARCHIVE_KEEP. */
+    uint32_t repositories; /* The set of those of auto_backup if there are several, or else 0. */
     bool has_auto_backup;
     bool are_backups_off;     /* Nobody asks for backups. A wrong value does not count. */
     bool allows_gap;          /* auto_backup.allow_gap */
@@ -146,6 +147,7 @@ struct archive_topic {
     struct archive_finding {
         enum finding_code code;
         char argument[PG_NAME_SIZE + 16]; /* "" if the row has none. */
+        uint32_t repositories;            /* For repos_name_in(). */
     } findings[ARCHIVE_FINDINGS_MAX];
 };
 
@@ -198,6 +200,8 @@ void archive_step(
 /* The newest file that the archive will never get, or may lack; "": there is none. It counts until
  * a later backup. */
 const char *archive_gap(const struct archive *archive);
+/* The set of repositories that have the WAL of that gap all the same. */
+uint32_t archive_gap_spares(const struct archive *archive);
 /* The gap that a primary tells the others, so that its successor knows it too. */
 const char *archive_told_gap(const struct archive *archive);
 

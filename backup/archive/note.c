@@ -56,6 +56,7 @@ void archive_note_gap(const struct archive_turn *turn, const char *name)
     if (gap[0] == '\0') {
         archive_look_soon(turn); /* People are told at once. */
     }
+    turn->archive->relay.spares = 0;
     if (strcmp(name, gap) > 0) {
         text_copy_cut(gap, sizeof turn->archive->note.gap, name);
     }
@@ -63,6 +64,8 @@ void archive_note_gap(const struct archive_turn *turn, const char *name)
 
 void archive_note_given_up(const struct archive_turn *turn, struct pg_position segment)
 {
+    const uint32_t whole =
+        turn->archive->note.gap[0] == '\0' ? REPOS_ALL : turn->archive->relay.spares;
     char name[WAL_SEGMENT_NAME_SIZE];
 
     wal_segment_print(segment.timeline, segment.lsn, turn->facts->shape, name);
@@ -75,6 +78,7 @@ void archive_note_given_up(const struct archive_turn *turn, struct pg_position s
             "WAL is given up unarchived, because the disk has too little room");
     }
     archive_note_gap(turn, name);
+    turn->archive->relay.spares = whole & archive_relay_holders(turn, segment.lsn + 1);
     turn->archive->keeping.is_foreign = false;
     archive_look_soon(turn);
 }

@@ -128,12 +128,27 @@ static bool makes_progress(const struct archive_turn *turn)
            archive_call_ms(turn->facts);
 }
 
-static void judge_waiting(
+/* While one of several repositories works, only the WAL that it has may go. The rest goes at the
+ * last moment, if nothing else helps. Returns the end of what may go now, or 0. */
+static uint64_t spare_unsent(
     const struct archive_turn *turn, const struct room_look *look, struct shortage shortage,
     uint64_t end_lsn)
 {
+    const uint64_t sent_lsn = u64_min(end_lsn, archive_relayed_lsn(turn));
+
+    if (is_worthwhile(look, look->waiting_lsn, sent_lsn)) {
+        return sent_lsn;
+    }
+    return shortage.is_last || !archive_may_relay(turn) ? end_lsn : 0;
+}
+
+static void judge_waiting(
+    const struct archive_turn *turn, const struct room_look *look, struct shortage shortage,
+    uint64_t waiting_end_lsn)
+{
     struct archive_overflow *overflow = &turn->archive->overflow;
-    const bool is_of_use = makes_progress(turn);
+    const uint64_t end_lsn = spare_unsent(turn, look, shortage, waiting_end_lsn);
+    const bool is_of_use = makes_progress(turn) || end_lsn == 0;
 
     if (!archive_allows_gap(turn->facts)) {
         tell_shortage(turn, FINDING_ARCHIVE_FILLS_DISK, "");

@@ -63,6 +63,7 @@ struct archive_watch {
     uint64_t looked_ms;
     bool says_waits;              /* It has told FINDING_OLD_WAL_WAITS. */
     enum archive_command command; /* The last one that was not empty, in any role. */
+    bool locks;                   /* That command takes the lock of ARCHIVE_RELAY. */
     bool is_in_use;               /* The last answer had that command, and only a primary ran it. */
     uint64_t call_id;             /* The archiver's running call, ... */
     uint64_t call_ms;             /* ... and since when we see it. */
@@ -141,6 +142,24 @@ struct archive_full {
     bool is_told; /* A finding says that old WAL fills the disk. */
 };
 
+/* relay.c. It ends with the time as the primary. */
+struct archive_relay {
+    uint32_t timeline;
+    struct pg_position stuck; /* The note has stood at this whole file ... */
+    uint64_t stuck_ms;        /* ... since then; 0: no file is whole. */
+    uint64_t ripe_lsn; /* The segments before this position have been whole for a while, ... */
+    uint64_t seen_lsn; /* ... and those before this one ... */
+    uint64_t seen_ms;  /* ... since then. */
+    uint32_t spares;   /* See archive_gap_spares(). */
+    struct archive_target {
+        struct pg_position next; /* It has got all files from the note up to this one, ... */
+        uint64_t sent_lsn;       /* ... and so the segments before this position. */
+        bool is_told;            /* The log has said that it gets WAL separately. */
+        bool met_lock;           /* Another call has kept the last one from beginning. */
+        uint64_t failed_ms;      /* 0: the last call has not failed. */
+    } targets[BACKUPS_REPOSITORIES];
+};
+
 struct archive {
     struct archive_task running[ARCHIVE_LANES]; /* ARCHIVE_NOTHING: the lane is free. */
     bool is_closing;
@@ -154,6 +173,7 @@ struct archive {
     struct archive_overflow overflow;
     struct archive_full full;
     struct archive_retain retain;
+    struct archive_relay relay;
 };
 
 /* One call of archive_step(). */
@@ -239,6 +259,7 @@ archive_end archive_end_former;
 /* Each answer of the server goes through here, whichever lane has asked. */
 void archive_take_answer(const struct archive_turn *turn, const struct archive_archiver *archiver);
 void archive_watch_call(const struct archive_turn *turn);
+bool archive_call_hangs(const struct archive_turn *turn);
 void archive_tend_watch(const struct archive_turn *turn);
 /* The next status brings a look. */
 void archive_look_soon(const struct archive_turn *turn);
@@ -288,6 +309,21 @@ void archive_tend_retain(const struct archive_turn *turn);
 /* The disk is short of room. True while wal_keep_size is still raised. */
 bool archive_stop_retaining(const struct archive_turn *turn);
 archive_end archive_end_retain;
+
+/* --- relay.c --- */
+
+void archive_tend_relay(const struct archive_turn *turn);
+/* Kills its calls, and forgets what it has sent. */
+void archive_forget_relay(const struct archive_turn *turn);
+/* True if some repository may still get the waiting WAL separately. */
+bool archive_may_relay(const struct archive_turn *turn);
+/* The set of repositories whose last call has failed. */
+uint32_t archive_relay_failures(const struct archive_turn *turn);
+/* The set of repositories that have the waiting segments before this position. */
+uint32_t archive_relay_holders(const struct archive_turn *turn, uint64_t end_lsn);
+/* Some repository has the waiting segments before this position; 0: none has any. */
+uint64_t archive_relayed_lsn(const struct archive_turn *turn);
+archive_end archive_end_relay;
 
 /* --- full.c --- */
 

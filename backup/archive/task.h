@@ -10,6 +10,7 @@
 #define PGBATON_BACKUP_ARCHIVE_TASK_H
 
 #include "backup/archive/room.h"
+#include "backup/repos.h"
 #include "pgctl/format/wal.h"
 #include "pgctl/pgctl.h"
 
@@ -31,7 +32,8 @@ enum archive_lane {
     ARCHIVE_LANE_OVERFLOW,
     ARCHIVE_LANE_FULL,
     ARCHIVE_LANE_RETAIN,
-    ARCHIVE_LANES,
+    ARCHIVE_LANE_RELAY, /* That of repo1. Each further repository has the next one. */
+    ARCHIVE_LANES = ARCHIVE_LANE_RELAY + BACKUPS_REPOSITORIES,
 };
 
 /* What a node remembers across a restart of its daemon. */
@@ -74,7 +76,7 @@ enum archive_task_kind {
      * 1. With `marks_older`, each segment in pg_wal whose name sorts before that of `file` gets a
      *    ".done". With `spares_waiting`, those that wait are left as they are.
      * 2. history_next_file() moves `file` along the history of `timeline`. The result's `file` is
-     *    that one, or none if it returns false.
+     *    that one, or none if it returns false. With `with_own` archive_next_file() does that.
      * 3. `place` says where that file is, and `begin_lsn` where `timeline` begins.
      */
     ARCHIVE_FIND_BACKLOG,
@@ -113,6 +115,15 @@ enum archive_task_kind {
      * auto_backup with `is_own_command`. Otherwise it is the last one that ARCHIVE_ASK has seen and
      * that was not empty. The marks are the same afterwards. */
     ARCHIVE_PUSH,
+    /*
+     * Sends `name` to `repository` alone, by backups_call_push(). It changes no mark.
+     *
+     * Two calls that write one file into a directory share its temporary name, and can damage it.
+     * So each call holds a lock on the file in pg_wal, as ARCHIVE_COMMAND_OWN does with `locks`. If
+     * the lock stays taken for some seconds, the task is ARCHIVE_NEEDLESS. If the
+     * archiver's running call has the `call_id` in `ends_call`, the task kills it in that case.
+     */
+    ARCHIVE_RELAY,
     /* Fetches `name` from the archive, by restore_command or else by auto_backup, and compares it
      * with the file in pg_wal. ARCHIVE_DONE: they are the same. ARCHIVE_DIFFERS: it has come, but
      * is not known to be the same. ARCHIVE_FAILED: it has not come. ARCHIVE_NEEDLESS: the settings
@@ -149,7 +160,15 @@ struct archive_task {
     bool marks_older;
     bool spares_waiting;
     bool with_histories;
+    bool with_own;
+    uint32_t repository;
+    uint64_t ends_call;
 };
+
+/* As history_next_file(), but the files of `timeline` itself follow, even if they do not exist yet.
+ */
+struct pg_position archive_next_file(
+    const char *history, uint32_t timeline, uint32_t segment_bytes, struct pg_position file);
 
 enum archive_mode {
     ARCHIVE_MODE_OFF,
@@ -169,6 +188,7 @@ struct archive_archiver {
     bool is_standby;
     bool has_library;
     enum archive_command command;
+    bool locks;            /* It is the form of our command for several repositories. */
     uint32_t command_hash; /* It changes with the text of the command. */
     uint64_t keep_bytes;   /* wal_keep_size */
 

@@ -70,6 +70,7 @@ void archive_add_finding(struct archive_topic *topic, enum finding_code code, co
     ASSERT(topic->count < ARCHIVE_FINDINGS_MAX);
     finding = &topic->findings[topic->count++];
     finding->code = code;
+    finding->repositories = 0;
     text_copy_cut(finding->argument, sizeof finding->argument, argument);
 }
 

@@ -21,6 +21,7 @@ void archive_take_answer(const struct archive_turn *turn, const struct archive_a
 
     if (archiver->mode != ARCHIVE_MODE_OFF && archiver->command != ARCHIVE_COMMAND_EMPTY) {
         watch->command = archiver->command;
+        watch->locks = archiver->locks;
     }
     watch->is_in_use = archiver->mode == ARCHIVE_MODE_ON && !archiver->has_library &&
                        archiver->command != ARCHIVE_COMMAND_EMPTY;
@@ -32,7 +33,7 @@ void archive_take_answer(const struct archive_turn *turn, const struct archive_a
 
 /* --- A call that does not end. PostgreSQL's log has no word of it. --- */
 
-static bool call_hangs(const struct archive_turn *turn)
+bool archive_call_hangs(const struct archive_turn *turn)
 {
     const struct archive_watch *watch = &turn->archive->watch;
 
@@ -48,7 +49,7 @@ void archive_watch_call(const struct archive_turn *turn)
         watch->call_id = turn->facts->call_id;
         watch->call_ms = turn->now_ms;
     }
-    watch->has_hung = watch->has_hung || call_hangs(turn);
+    watch->has_hung = watch->has_hung || archive_call_hangs(turn);
 }
 
 /* --- Backups are off, and archive_mode is still on. --- */
@@ -110,14 +111,16 @@ static void find_failure(
     } else if ((fails || archiver->is_stalled) && !turn->facts->awaits_stanza) {
         archive_add_finding(
             found, FINDING_ARCHIVE_FAILS,
-            call_hangs(turn) ? "hangs, so see whether the server of the archive answers"
-                             : "fails, and PostgreSQL's log says why");
+            archive_call_hangs(turn) ? "hangs, so see whether the server of the archive answers"
+                                     : "fails, and PostgreSQL's log says why");
+        found->findings[found->count - 1].repositories = archive_relay_failures(turn);
     }
 }
 
 static void find_gap(const struct archive_turn *turn, struct archive_topic *found)
 {
     const char *gap = turn->archive->note.gap;
+    const uint32_t spares = archive_gap_spares(turn->archive);
 
     if (turn->facts->follows && !turn->facts->is_primary) {
         return; /* Its primary reports it. */
@@ -126,6 +129,9 @@ static void find_gap(const struct archive_turn *turn, struct archive_topic *foun
         archive_add_finding(found, FINDING_WAL_GIVEN_UP, gap);
     } else if (gap[0] != '\0') {
         archive_add_finding(found, FINDING_ARCHIVE_GAP, gap);
+    }
+    if (spares != 0) {
+        found->findings[found->count - 1].repositories = turn->facts->repositories & ~spares;
     }
 }
 

@@ -67,6 +67,22 @@ void backups_call_begin(struct backups_call *call, const struct conf_backup *con
     add_place(call, conf);
 }
 
+static void add_repository(struct backups_call *call, const struct conf_backup *conf)
+{
+    backups_call_add(call, "--repo=%" PRIu32, repos_number(conf));
+}
+
+void backups_call_hide(struct backups_call *call, uint32_t set, const char *scratch)
+{
+    for (uint32_t number = 1; number <= BACKUPS_REPOSITORIES; number++) {
+        if ((set & REPOS_BIT(number)) != 0) {
+            backups_call_add(call, "--reset-repo%" PRIu32 "-host", number);
+            backups_call_add(call, "--repo%" PRIu32 "-type=posix", number);
+            backups_call_add(call, "--repo%" PRIu32 "-path=%s/%" PRIu32, number, scratch, number);
+        }
+    }
+}
+
 /* Long work leaves the processors to the database. */
 static void begin_long(struct backups_call *call, const struct conf_backup *conf)
 {
@@ -98,7 +114,8 @@ void backups_call_list(
 void backups_call_info(struct backups_call *call, const struct conf_backup *conf)
 {
     backups_call_begin(call, conf);
-    backups_call_add_each(call, BACKUP_QUIET " --repo=1 --output=json info");
+    add_repository(call, conf);
+    backups_call_add_each(call, BACKUP_QUIET " --output=json info");
 }
 
 void backups_call_has_repository(
@@ -113,7 +130,8 @@ void backups_call_names(
     struct backups_call *call, const struct conf_backup *conf, const char *folder)
 {
     backups_call_begin(call, conf);
-    backups_call_add_each(call, BACKUP_QUIET " --repo=1 repo-ls");
+    add_repository(call, conf);
+    backups_call_add_each(call, BACKUP_QUIET " repo-ls");
     backups_call_add(call, "%s", folder);
 }
 
@@ -127,7 +145,8 @@ void backups_call_listing(
     } else {
         backups_call_begin(call, conf);
     }
-    backups_call_add_each(call, BACKUP_QUIET " --repo=1 --sort=asc --output=json repo-ls");
+    add_repository(call, conf);
+    backups_call_add_each(call, BACKUP_QUIET " --sort=asc --output=json repo-ls");
     if (folder == NULL || folder[0] == '\0') {
         backups_call_add(call, "archive/%s/%s", conf->stanza, backups->archive_id);
     } else {
@@ -140,7 +159,8 @@ void backups_call_history(
     uint32_t timeline)
 {
     backups_call_begin(call, conf);
-    backups_call_add_each(call, BACKUP_QUIET " --repo=1 repo-get");
+    add_repository(call, conf);
+    backups_call_add_each(call, BACKUP_QUIET " repo-get");
     backups_call_add(
         call, "archive/%s/%s/%08" PRIX32 ".history", conf->stanza, backups->archive_id, timeline);
 }
@@ -149,7 +169,8 @@ void backups_call_manifest(
     struct backups_call *call, const struct conf_backup *conf, const char *label, bool is_copy)
 {
     backups_call_begin(call, conf);
-    backups_call_add_each(call, BACKUP_QUIET " --repo=1 repo-get");
+    add_repository(call, conf);
+    backups_call_add_each(call, BACKUP_QUIET " repo-get");
     backups_call_add(
         call, "backup/%s/%s/backup.manifest%s", conf->stanza, label, is_copy ? ".copy" : "");
 }
@@ -160,6 +181,7 @@ void backups_call_get_wal(
 {
     backups_call_begin(call, conf);
     backups_call_add(call, "--pg1-path=%s", data_dir);
+    add_repository(call, conf);
     backups_call_add_each(call, BACKUP_QUIET " --no-archive-async archive-get");
     backups_call_add(call, "%s", name);
     backups_call_add(call, "%s", path);
@@ -170,7 +192,8 @@ void backups_call_verify(struct backups_call *call, const struct conf_backup *co
 {
     begin_long(call, conf);
     backups_call_add_each(call, "--log-level-console=info --log-level-stderr=error");
-    backups_call_add_each(call, "--repo=1 --output=text --verbose verify");
+    add_repository(call, conf);
+    backups_call_add_each(call, "--output=text --verbose verify");
 }
 
 void backups_call_restore(
@@ -178,6 +201,7 @@ void backups_call_restore(
 {
     backups_call_begin(call, conf);
     backups_call_add(call, "--pg1-path=%s", fetch->data_dir);
+    add_repository(call, conf);
     backups_call_add(call, "--set=%s", fetch->label);
     if (!fetch->is_oldest) {
         backups_call_add(call, "--spool-path=%s", fetch->spool_dir);
@@ -209,6 +233,7 @@ void backups_call_get_batch(
     backups_call_add(call, "--pg1-path=%s", fetch->data_dir);
     backups_call_add(call, "--spool-path=%s", fetch->spool_dir);
     backups_call_add(call, "--lock-path=%s", fetch->spool_dir);
+    add_repository(call, conf);
     add_processes(call, fetch->processors / 2 + 1);
     backups_call_add_each(call, BACKUP_QUIET " --log-level-file=off");
     backups_call_add_each(call, "--archive-async archive-get:async");
@@ -235,20 +260,50 @@ void backups_call_stanza(
     backups_call_add(call, "%s", command);
 }
 
+static void create_offline(
+    struct backups_call *call, uint32_t hidden, const char *data_dir, const char *scratch)
+{
+    backups_call_add(call, "--pg1-path=%s", data_dir);
+    backups_call_hide(call, hidden, scratch);
+    backups_call_add_each(call, BACKUP_QUIET " --log-level-file=off --no-online stanza-create");
+}
+
 void backups_call_mark(
     struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
     const char *scratch)
 {
     backups_call_begin(call, conf);
-    backups_call_add(call, "--pg1-path=%s", data_dir);
     backups_call_add(call, "--lock-path=%s", scratch);
-    /* The command takes no --repo, and must not give the other repositories a false stanza. */
-    for (int i = 2; i <= BACKUPS_REPOSITORIES; i++) {
-        backups_call_add(call, "--reset-repo%d-host", i);
-        backups_call_add(call, "--repo%d-type=posix", i);
-        backups_call_add(call, "--repo%d-path=%s/%d", i, scratch, i);
-    }
-    backups_call_add_each(call, BACKUP_QUIET " --log-level-file=off --no-online stanza-create");
+    create_offline(call, REPOS_ALL & ~REPOS_BIT(1), data_dir, scratch);
+}
+
+void backups_call_further_stanza(
+    struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
+    const char *scratch)
+{
+    backups_call_begin(call, conf);
+    create_offline(call, REPOS_ALL & ~REPOS_BIT(conf->other_repo), data_dir, scratch);
+}
+
+void backups_call_stand_ins(
+    struct backups_call *call, const char *stanza, const char *data_dir, const char *scratch)
+{
+    backups_call_begin(call, &(struct conf_backup){.stanza = stanza});
+    backups_call_add(call, "--lock-path=%s", scratch);
+    create_offline(call, REPOS_ALL, data_dir, scratch);
+}
+
+/* pgBackRest sends a file to each repository that works, and then names those that have failed.
+ * One below /dev/null fails at once. */
+void backups_call_push(
+    struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
+    const char *name)
+{
+    backups_call_begin(call, conf);
+    backups_call_add(call, "--pg1-path=%s", data_dir);
+    backups_call_hide(call, REPOS_ALL & ~REPOS_BIT(repos_number(conf)), "/dev/null");
+    backups_call_add_each(call, BACKUP_QUIET " --no-archive-async archive-push");
+    backups_call_add(call, "pg_wal/%s", name);
 }
 
 static void add_note(struct backups_call *call, const char *key, const struct backups_note *note)
@@ -311,7 +366,8 @@ void backups_call_backup(
         backups_call_add(call, "--repo1-retention-full=%" PRId64, conf->keep);
         backups_call_add(call, "--repo1-retention-full-type=count");
     }
-    backups_call_add_each(call, "--repo=1 --start-fast");
+    add_repository(call, conf);
+    backups_call_add_each(call, "--start-fast");
     backups_call_add(call, "--type=%s", order->is_full ? "full" : "diff");
     backups_call_add(call, "backup");
 }
@@ -331,7 +387,8 @@ void backups_call_annotate(
     backups_call_begin(call, conf);
     backups_call_add(call, "--set=%s", chosen->label);
     add_notes(call, backups);
-    backups_call_add_each(call, BACKUP_QUIET " --repo=1 annotate");
+    add_repository(call, conf);
+    backups_call_add_each(call, BACKUP_QUIET " annotate");
 }
 
 void backups_call_claim(
@@ -341,13 +398,15 @@ void backups_call_claim(
     backups_call_begin(call, conf);
     backups_call_add(call, "--set=%s", backup->label);
     backups_call_add(call, "--annotation=" BACKUPS_CLUSTER "=%08" PRIx32, cluster);
-    backups_call_add_each(call, BACKUP_QUIET " --repo=1 annotate");
+    add_repository(call, conf);
+    backups_call_add_each(call, BACKUP_QUIET " annotate");
 }
 
 void backups_call_expire(
     struct backups_call *call, const struct conf_backup *conf, const struct backups_expiry *expiry)
 {
     begin_long(call, conf);
+    ASSERT(conf->other_repo == 0);
     backups_call_add_each(call, BACKUP_QUIET " --repo=1 --repo1-retention-full-type=count");
     backups_call_add(
         call, "--repo1-retention-full=%" PRIu32, expiry->fulls == 0 ? KEEP_ALL : expiry->fulls);

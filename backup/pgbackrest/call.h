@@ -8,15 +8,13 @@
 #define PGBATON_BACKUP_PGBACKREST_CALL_H
 
 #include "backup/pgbackrest/program.h"
+#include "backup/repos.h"
 #include "backup/retention.h"
 
 #define BACKUP_PROGRAM "pgbackrest"
 
 /* With these options pgBackRest logs only warnings and errors, whatever its file says. */
 #define BACKUP_QUIET " --log-level-console=off --log-level-stderr=warn"
-
-/* Older versions have no more than this, and newer ones are rarely given more. */
-#define BACKUPS_REPOSITORIES 4
 
 #define BACKUPS_CALL_WORDS_MAX 48
 #define BACKUPS_CALL_SIZE      8192
@@ -41,6 +39,10 @@ PRINTF(2, 3) void backups_call_add(struct backups_call *call, const char *format
 
 /* Begins a call of pgBackRest for this stanza and repository. */
 void backups_call_begin(struct backups_call *call, const struct conf_backup *conf);
+
+/* Some commands take no --repo, and work on all repositories. This replaces each one in the set
+ * with a folder in `scratch`. The call must not have the directory of such a repository. */
+void backups_call_hide(struct backups_call *call, uint32_t set, const char *scratch);
 
 /* Fills `argv` with pointers into `call`, and a NULL behind them. */
 void backups_call_list(
@@ -121,6 +123,21 @@ void backups_call_stanza(
 void backups_call_mark(
     struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
     const char *scratch);
+
+/* Makes the stanza in this further repository alone, without a server. */
+void backups_call_further_stanza(
+    struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
+    const char *scratch);
+
+/* Makes the stanza in each folder of backups_call_hide(), because stanza-upgrade needs one. */
+void backups_call_stand_ins(
+    struct backups_call *call, const char *stanza, const char *data_dir, const char *scratch);
+
+/* Sends a file of pg_wal to this repository, and to no other. It runs in `data_dir`.
+ * Its exit status is a failure in any case, so ask backups_find_refusal(). */
+void backups_call_push(
+    struct backups_call *call, const struct conf_backup *conf, const char *data_dir,
+    const char *name);
 
 /* A condition of SQL for `archiver_fails` below. */
 #define BACKUPS_ARCHIVER_FAILS                                                              \

@@ -151,6 +151,7 @@ static enum status read_stanza(const struct node *stanza, struct backups *backup
         return refuse_form(err);
     }
     backups->is_locked = text_equal(text_at(stanza, "status.lock.backup.held"), "true");
+    backups->is_encrypted = text_starts_with(text_at(stanza, "cipher"), "aes-");
     switch (number_at(stanza, "status.code")) {
     case CODE_NO_STANZA:
     case CODE_NO_STANZA_DATA:
@@ -180,6 +181,20 @@ static bool is_undeciphered(const char *answer)
            strstr(answer, "\\nCryptoError: unable to flush") != NULL;
 }
 
+/* Without a cipher pgBackRest quotes the encrypted file, which begins as those of OpenSSL do. */
+static bool lacks_cipher(const char *answer)
+{
+    return strstr(answer, "at line 1: Salted__") != NULL;
+}
+
+static unsigned find_repository(const char *answer)
+{
+    static const char label[] = "\"key\":";
+    const char *key = strstr(answer, label);
+
+    return key == NULL ? 1 : (unsigned)strtoul(key + strlen(label), NULL, 10);
+}
+
 enum status backups_parse(const char *output, size_t size, struct backups *backups, struct err *err)
 {
     const size_t tree_bytes = TREE_BYTES_LEAST + size * TREE_BYTES_PER_BYTE;
@@ -196,8 +211,16 @@ enum status backups_parse(const char *output, size_t size, struct backups *backu
     if (is_undeciphered(answer)) {
         return ERR(
             err, IO,
-            "backup.info cannot be decrypted; give repo1-cipher-pass in pgbackrest.conf the "
-            "passphrase with which the stanza was made");
+            "backup.info cannot be decrypted; give repo%u-cipher-pass in pgbackrest.conf the "
+            "passphrase with which the stanza was made",
+            find_repository(answer));
+    }
+    if (lacks_cipher(answer)) {
+        return ERR(
+            err, IO,
+            "the backups are encrypted, and pgbackrest.conf here lacks their passphrase; copy "
+            "repo%u-cipher-type and repo%u-cipher-pass from another node",
+            find_repository(answer), find_repository(answer));
     }
     size -= (size_t)(answer - output);
     memory = malloc(tree_bytes);

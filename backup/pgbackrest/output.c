@@ -152,6 +152,22 @@ bool backups_find_outage(const char *errors, char *message, size_t size)
            copy_message(errors, ERROR, message, size);
 }
 
+bool backups_find_refusal(int code, const char *errors, uint32_t number, char *message, size_t size)
+{
+    const char *list = strstr(errors, "archive-push command encountered error(s):");
+    char label[sizeof " repo4294967295: "];
+
+    text_print(label, sizeof label, " repo%u: ", (unsigned)number);
+    if (code == BACKUPS_EXIT_SOME_FAILED && list != NULL) {
+        return copy_message(list, label, message, size);
+    }
+    if (!copy_message(errors, label, message, size) &&
+        !copy_message(errors, ERROR, message, size)) {
+        text_print(message, size, "pgBackRest exited with status %d", code);
+    }
+    return true;
+}
+
 bool backups_piece_ends(struct backups_piece *piece, char byte, char end)
 {
     if (byte == end) {

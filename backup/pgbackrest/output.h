@@ -20,6 +20,7 @@ enum backups_exit {
     BACKUPS_EXIT_FILE_MISSING = 55,
     BACKUPS_EXIT_BAD_CIPHER = 95,
     BACKUPS_EXIT_NO_REPOSITORY = 103,
+    BACKUPS_EXIT_SOME_FAILED = 104,
     BACKUPS_EXIT_NOT_STARTED = 127, /* There is no such program. */
 };
 
@@ -50,6 +51,11 @@ bool backups_is_outage(int code, const char *errors);
 
 /* Copies the line that names the cause of that. False if there is none. */
 MUST_CHECK bool backups_find_outage(const char *errors, char *message, size_t size);
+
+/* Judges a call of backups_call_push(). False if that repository has the file now. Otherwise it
+ * copies the reason. */
+MUST_CHECK bool backups_find_refusal(
+    int code, const char *errors, uint32_t number, char *message, size_t size);
 
 /* A part of an output that is too long to be kept whole. */
 struct backups_piece {

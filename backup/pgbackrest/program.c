@@ -157,7 +157,7 @@ static bool is_needless(const struct backups_inquiry *inquiry, const struct conf
     switch (inquiry->question) {
     case BACKUPS_ASK_RETENTION:
     case BACKUPS_ASK_RETENTION_TYPE:
-        return !inquiry->has_several_retentions;
+        return !inquiry->has_several_retentions || conf->other_repo != 0;
     case BACKUPS_ASK_ZSTD:
         return !conf->fast || !inquiry->lacks_compression;
     case BACKUPS_ASK_ROOM:
@@ -200,6 +200,10 @@ bool backups_inquiry_ask(
         backups_call_add(call, "%s", conf->directory);
         return true;
     case BACKUPS_ASK_NOTHING:
+        if (conf->other_repo != 0) { /* The answers are about the retention of repo1. */
+            inquiry->program.expires = false;
+            inquiry->program.retention = 0;
+        }
         return false;
     }
     UNREACHABLE();

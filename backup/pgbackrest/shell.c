@@ -62,3 +62,28 @@ void backup_print_wal_command(
     add_program(&text, backup, data_dir);
     text_addf(&text, " %s", words);
 }
+
+/* flock(1) would create a file that it opens itself. If it fails, WAL is still archived. */
+void backup_print_push_command(
+    const struct conf_backup *backup, const char *data_dir, bool locks,
+    char command[BACKUP_COMMAND_SIZE])
+{
+    struct text text;
+
+    text_init(&text, command, BACKUP_COMMAND_SIZE);
+    text_add(&text, locks ? "(flock 9; exec " : "");
+    add_program(&text, backup, data_dir);
+    text_addf(&text, " %s%s", BACKUP_PUSH, locks ? ") 9<%p" : "");
+}
+
+bool backup_is_push_command(
+    const struct conf_backup *backup, const char *data_dir, bool locks, const char *command)
+{
+    char own[BACKUP_COMMAND_SIZE];
+
+    if (backup->stanza == NULL) {
+        return false;
+    }
+    backup_print_push_command(backup, data_dir, locks, own);
+    return text_equal(command, own);
+}

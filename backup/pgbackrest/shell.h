@@ -25,4 +25,13 @@ void backup_print_wal_command(
     const struct conf_backup *backup, const char *data_dir, const char *words,
     char command[BACKUP_COMMAND_SIZE]);
 
+/* Prints the archive_command of auto_backup. With `locks` it holds a lock on the file meanwhile. */
+void backup_print_push_command(
+    const struct conf_backup *backup, const char *data_dir, bool locks,
+    char command[BACKUP_COMMAND_SIZE]);
+
+/* True if that gives this command. */
+bool backup_is_push_command(
+    const struct conf_backup *backup, const char *data_dir, bool locks, const char *command);
+
 #endif

@@ -176,6 +176,7 @@ bool schedule_conclude(const struct schedule_turn *turn)
     struct backups_damage damage;
     struct pg_windows windows;
     const char *archived;
+    bool lacks_archived;
 
     survey->answers.next = SCHEDULE_NOTHING;
     archived = read_archived(schedule, source.present);
@@ -184,6 +185,11 @@ bool schedule_conclude(const struct schedule_turn *turn)
         return false;
     }
     backups_find_damage(&source, &primary, found->items, &damage);
+    lacks_archived = damage.growing_lsn != 0 && primary.unarchived.timeline == source.present &&
+                     primary.unarchived.lsn > damage.growing_lsn;
+    if (lacks_archived) {
+        damage.growing_lsn = 0; /* So the last window ends. */
+    }
     windows = backups_find_windows(&source, &damage);
     if (survey->answers.next != SCHEDULE_NOTHING) {
         ask(turn);
@@ -192,6 +198,7 @@ bool schedule_conclude(const struct schedule_turn *turn)
     survey->damage = damage;
     survey->damage.awaits_wal |= archived == NULL && survey->newest.timeline < source.present;
     survey->windows = windows;
+    survey->lacks_archived = lacks_archived;
     survey->foreign_timeline = backups_find_foreign_timeline(&source, &primary, archived);
     return true;
 }

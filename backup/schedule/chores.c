@@ -121,6 +121,9 @@ enum schedule_task schedule_find_chore(
     if (full == NULL || found->is_locked || schedule_owner(schedule, facts) != BACKUPS_OURS) {
         return SCHEDULE_NOTHING;
     }
+    if (facts->must_wait || facts->conf->only_archives) {
+        return SCHEDULE_NOTHING;
+    }
     if (schedule->look.has_new_notes && program->annotates) {
         return SCHEDULE_ANNOTATE;
     }

@@ -157,9 +157,11 @@ void schedule_end_look(const struct schedule_turn *turn)
 {
     const struct schedule_facts *facts = turn->facts;
     struct schedule_look *look = &turn->schedule->look;
-    const bool is_poor = look->found.is_locked || schedule_is_unsure(turn->schedule) ||
+    const bool discards =
+        facts->is_primary && facts->answer != NULL && facts->answer->archiver_discards;
+    const bool is_poor = look->found.is_locked || discards || schedule_is_unsure(turn->schedule) ||
                          schedule_owner(turn->schedule, facts) != BACKUPS_OURS ||
-                         backups_newest(&look->found) == NULL;
+                         (backups_newest(&look->found) == NULL && !facts->conf->only_archives);
 
     look->seen_wall_ms = facts->now_wall_ms - time_since(facts->now_ms, look->begun_ms);
     look->failure[0] = '\0';
@@ -214,6 +216,8 @@ static void take_backups(const struct schedule_turn *turn, const struct backups 
             backups_first_wall_ms(backups_newest_full(found)) <= verified.wall_ms;
     }
     look->found = *found;
+    look->found.is_locked &= !turn->facts->must_wait; /* That work is in another repository. */
+    look->has_seen_stanza |= found->has_stanza;
     backups_set_segment_bytes(&look->found, turn->facts->segment_bytes);
     look->is_of_primary = schedule->node.primary_ms != 0;
     look->has_new_notes = false;
@@ -237,7 +241,9 @@ static void take_info(const struct schedule_turn *turn, const struct schedule_re
     take_backups(turn, result->backups);
     if (schedule_owner(schedule, turn->facts) != BACKUPS_OURS) {
         schedule->survey = (struct schedule_survey){.has_failed = false};
-    } else if (look->is_of_primary && turn->facts->answer != NULL && !look->found.is_locked) {
+    } else if (
+        look->is_of_primary && turn->facts->answer != NULL && !look->found.is_locked &&
+        !turn->facts->conf->only_archives) {
         schedule_begin_survey(turn);
         return;
     }

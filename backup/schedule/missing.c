@@ -78,17 +78,29 @@ static bool is_backup_due(const struct schedule *schedule, const struct schedule
            is_repeat_due(schedule, facts) || schedule_find_need(schedule) == BACKUPS_NEED_ANY;
 }
 
+/* Only repo1 has a mark. Elsewhere a new stanza could end up in the mount point of a lost volume.
+ * The command that turns backups on there has seen the stanza, so that key is a memory of it. */
+bool schedule_has_lost_stanza(const struct schedule *schedule, const struct schedule_facts *facts)
+{
+    const struct schedule_look *look = &schedule->look;
+
+    return facts->conf->other_repo != 0 && look->seen_wall_ms != 0 && !look->found.has_stanza &&
+           (look->has_seen_stanza || (!facts->conf->only_archives && !facts->is_new));
+}
+
 enum schedule_task schedule_find_missing(
     const struct schedule *schedule, const struct schedule_facts *facts)
 {
     switch (schedule_owner(schedule, facts)) {
     case BACKUPS_NOBODYS:
-        return SCHEDULE_CREATE;
+        return schedule_has_lost_stanza(schedule, facts) ? SCHEDULE_NOTHING : SCHEDULE_CREATE;
     case BACKUPS_INHERITED:
         return SCHEDULE_UPGRADE;
     case BACKUPS_OURS:
-        return facts->answer->archives && is_backup_due(schedule, facts) ? SCHEDULE_BACKUP
-                                                                         : SCHEDULE_NOTHING;
+        return facts->answer->archives && !facts->conf->only_archives &&
+                       is_backup_due(schedule, facts)
+                   ? SCHEDULE_BACKUP
+                   : SCHEDULE_NOTHING;
     case BACKUPS_FOREIGN:
         return SCHEDULE_NOTHING;
     }
@@ -102,7 +114,7 @@ uint64_t schedule_missing_from_ms(
     const struct schedule_missing *missing = &schedule->missing;
     uint64_t from_ms = 0;
 
-    if (facts->is_paused || schedule->look.found.is_locked) {
+    if (facts->is_paused || facts->must_wait || schedule->look.found.is_locked) {
         return TIME_NEVER;
     }
     if (task == SCHEDULE_BACKUP && backups_newest(&schedule->look.found) != NULL) {
@@ -181,6 +193,7 @@ void schedule_begin_missing(const struct schedule_turn *turn, enum schedule_task
     } else {
         backups_call_stanza(
             &turn->update->call, turn->facts->conf, &turn->facts->server, schedule_task_name(task));
+        turn->update->hides = turn->facts->others;
     }
     schedule_begin(turn, task);
 }

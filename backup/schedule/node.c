@@ -81,6 +81,14 @@ void schedule_take_answer(const struct schedule_turn *turn)
     if (node->archiver_fails && !answer->archiver_fails && schedule->look.failure[0] != '\0') {
         schedule->look.is_current = false;
     }
+    /* Only a look shows which of several repositories fails. */
+    if (!node->archiver_fails && answer->archiver_fails && turn->facts->others != 0) {
+        schedule->look.is_current = false;
+    }
+    if (!node->archiver_discards && answer->archiver_discards) {
+        schedule->look.is_current = false;
+    }
+    node->archiver_discards = answer->archiver_discards;
     node->archiver_fails = answer->archiver_fails;
     /* A survey has waited for this answer, or somebody may have made a backup by hand. */
     if ((is_first && node->primary_ms != 0) || answer->last_backup != node->last_backup) {

@@ -6,6 +6,7 @@
 #include "backup/calendar.h"
 #include "backup/schedule/state.h"
 #include "backup/windows.h"
+#include "base/name.h"
 #include "base/number.h"
 #include "base/time.h"
 #include "base/when.h"
@@ -48,6 +49,13 @@ static void collect_repository(
         findings_add(found, FINDING_BACKUP_REPOSITORY_FAILS, reason, look->failure);
     } else if (look->failure[0] != '\0') {
         findings_add(found, look->trouble, conf->directory, conf->stanza);
+    } else if (schedule_has_lost_stanza(schedule, facts)) {
+        text_print(
+            reason, sizeof reason,
+            "it has no stanza %s; mount its volume, or if it is a new one, run `" CTL_NAME
+            " backup enable repo%u`",
+            conf->stanza, (unsigned)conf->other_repo);
+        findings_add(found, FINDING_BACKUP_REPOSITORY_FAILS, reason, "");
     } else if (schedule_owner(schedule, facts) == BACKUPS_FOREIGN) {
         findings_add(found, FINDING_BACKUP_STANZA_FOREIGN, conf->stanza);
     }
@@ -163,7 +171,9 @@ static void collect_damage(
         (schedule_find_need(schedule) != BACKUPS_NEED_NONE ||
          facts->now_ms < survey->warns_until_ms)) {
         findings_add(found, FINDING_BACKUP_DAMAGED, kind_of_file(word), word);
-    } else if (survey->damage.has_ended && survey->suspected.words[0] == '\0') {
+    } else if (
+        (survey->damage.has_ended && survey->suspected.words[0] == '\0') ||
+        (survey->lacks_archived && facts->gap[0] == '\0')) {
         findings_add(found, FINDING_BACKUP_WINDOW_ENDED);
     }
     if (survey->newest.has_bad_pages) {
@@ -219,15 +229,6 @@ static void collect_delays(
     } else if (misses_full_backup(schedule, facts)) {
         when_print(backups_newest_full(backups)->stop_wall_ms, 'T', time);
         findings_add(found, FINDING_BACKUP_FULL_OVERDUE, time);
-    }
-}
-
-static void collect_other_repositories(const struct schedule *schedule, struct findings *found)
-{
-    for (uint32_t number = 2; number <= BACKUPS_REPOSITORIES; number++) {
-        if (schedule->others.exists[number]) {
-            findings_add(found, FINDING_BACKUP_OTHER_REPOSITORY, finding_number(number));
-        }
     }
 }
 
@@ -297,13 +298,17 @@ void schedule_report(
     }
     if (is_on) {
         collect_failure(schedule, facts, found);
+    }
+    if (is_on && facts->conf->only_archives) {
+        findings_add(
+            found, FINDING_BACKUP_OTHER_REPOSITORY, finding_number(facts->conf->other_repo));
+    } else if (is_on && !schedule_has_lost_stanza(schedule, facts)) {
         collect_unreadable(schedule, found);
         collect_other_cluster(schedule, facts, found);
         collect_other_timeline(schedule, facts, found);
         collect_damage(schedule, facts, found);
         collect_room(schedule, facts, found);
         collect_delays(schedule, facts, shown, found);
-        collect_other_repositories(schedule, found);
     }
     if (facts->answer != NULL && !is_on && !facts->answer->archives) {
         findings_add(found, FINDING_NO_BACKUP);

@@ -7,8 +7,7 @@
 #include "base/number.h"
 #include "base/time.h"
 
-#define FRESH_MS  5000           /* Work begins only after a look that is at most this old. */
-#define SEARCH_MS BACKUPS_DAY_MS /* The search for further repositories also follows a reload. */
+#define FRESH_MS 5000 /* Work begins only after a look that is at most this old. */
 
 /* --- A new beginning --- */
 
@@ -17,7 +16,6 @@ static void try_everything_again(struct schedule *schedule)
     schedule->look.is_current = false;
     schedule->look.poor_count = 0;
     schedule->missing.tries = 0;
-    schedule->others.searched_ms = 0;
     schedule->survey.manifests.newest_label[0] = '\0';
     schedule->survey.manifests.first_label[0] = '\0';
     schedule_retry_chores(&schedule->chores);
@@ -75,38 +73,6 @@ static void stop(const struct schedule_turn *turn)
     schedule->node.answered_timeline = 0;
 }
 
-/* --- Further repositories --- */
-
-static uint64_t next_search_ms(const struct schedule_others *others)
-{
-    return others->searched_ms == 0 ? 0 : others->searched_ms + SEARCH_MS;
-}
-
-static void find_next_repository(const struct schedule_turn *turn)
-{
-    backups_call_has_repository(
-        &turn->update->call, turn->facts->conf, 2 + turn->schedule->others.asked_count);
-    schedule_begin(turn, SCHEDULE_FIND_REPOSITORY);
-}
-
-static void begin_search(const struct schedule_turn *turn)
-{
-    turn->schedule->others.searched_ms = turn->facts->now_ms;
-    turn->schedule->others.asked_count = 0;
-    find_next_repository(turn);
-}
-
-static void continue_search(const struct schedule_turn *turn, const struct schedule_result *result)
-{
-    struct schedule_others *others = &turn->schedule->others;
-    const uint32_t number = 2 + others->asked_count++;
-
-    others->exists[number] = result->failure[0] == '\0';
-    if (number < BACKUPS_REPOSITORIES) {
-        find_next_repository(turn);
-    }
-}
-
 /* --- What begins next --- */
 
 static bool is_idle(const struct schedule *schedule, const struct schedule_facts *facts)
@@ -152,9 +118,6 @@ static void begin_work(const struct schedule_turn *turn)
     }
     schedule->missing.tries = 0;
     schedule->missing.failure[0] = '\0';
-    if (facts->now_ms >= next_search_ms(&schedule->others)) {
-        begin_search(turn);
-    }
 }
 
 static void tick(const struct schedule_turn *turn)
@@ -178,7 +141,7 @@ static uint64_t next_work_ms(const struct schedule *schedule, const struct sched
     const enum schedule_task task = schedule_find_missing(schedule, facts);
     const uint64_t due_wall_ms =
         backups_due_wall_ms(&schedule->look.found, facts->conf, facts->now_wall_ms);
-    uint64_t next_ms = next_search_ms(&schedule->others);
+    uint64_t next_ms = TIME_NEVER;
 
     if (schedule_find_chore(schedule, facts) != SCHEDULE_NOTHING) {
         return facts->now_ms;
@@ -267,8 +230,6 @@ static void end_task(
         schedule_end_verify(turn, result);
         return;
     case SCHEDULE_FIND_REPOSITORY:
-        continue_search(turn, result);
-        return;
     case SCHEDULE_NOTHING:
         break;
     }
@@ -281,10 +242,7 @@ void schedule_step(
 {
     const struct schedule_turn turn = {schedule, facts, update};
 
-    update->kills = false;
-    update->task = SCHEDULE_NOTHING;
-    update->has_written = false;
-    update->message_count = 0;
+    schedule_clear(update);
     follow_place(&turn);
     switch (event->kind) {
     case SCHEDULE_TICK:

@@ -7,6 +7,8 @@
  *
  * An event goes in, and an update comes out. The caller only runs the programs. They run one at a
  * time, but for the verification, which may take hours.
+ *
+ * A schedule looks after one repository. repositories.h has one for each.
  */
 #ifndef PGBATON_BACKUP_SCHEDULE_SCHEDULE_H
 #define PGBATON_BACKUP_SCHEDULE_SCHEDULE_H
@@ -37,7 +39,7 @@ enum schedule_task {
     SCHEDULE_ANNOTATE,
     SCHEDULE_EXPIRE,
     SCHEDULE_VERIFY,
-    /* When there is nothing else to do. */
+    /* The search of repositories.h. */
     SCHEDULE_FIND_REPOSITORY,
 };
 
@@ -75,7 +77,13 @@ struct schedule_facts {
     struct pg_position unarchived; /* WAL from here on may still come. Timeline 0: none will. */
     const char *gap;               /* The newest segment that no node will archive; or "". */
     const struct schedule_answer *answer; /* NULL: there is none on this timeline yet. */
-    bool met_file_copy; /* A database was created or moved during the daemon's last backup. */
+    bool met_file_copy;  /* A database was created or moved during the daemon's last backup. */
+    uint32_t gap_spares; /* This set of repositories has the WAL of `gap` all the same. */
+
+    /* repositories.h sets these. */
+    bool is_new;     /* repo1 is known to have no backup yet. */
+    uint32_t others; /* The set of the other repositories. */
+    bool must_wait;  /* Another schedule has pgBackRest's lock, or `others` is not known yet. */
 };
 
 /* How a task has ended. All texts but `output` of a history are needed only during the call. */
@@ -120,6 +128,9 @@ struct schedule_update {
     enum schedule_task task; /* This one is to begin. */
     struct backups_call call;
     char segment[BACKUPS_SEGMENT_SIZE];
+    /* If this set is not empty, the caller makes a scratch directory, and adds backups_call_hide()
+     * to the call. Before SCHEDULE_UPGRADE it runs backups_call_stand_ins(). */
+    uint32_t hides;
     uint64_t limit_ms;
     bool limits_standstill; /* The limit counts only while the program does nothing. */
 

@@ -29,6 +29,7 @@ struct schedule_node {
     uint32_t answered_timeline; /* 0: there is no answer. */
     uint32_t last_backup;
     bool archiver_fails;
+    bool archiver_discards;
     char tablespaces[2048];
     uint64_t covered_wall_ms; /* When the newest backup last had all of them. */
     uint64_t off_wall_ms;     /* When archive_mode was last off. Older backups lead nowhere. */
@@ -50,6 +51,7 @@ struct schedule_look {
     struct backups_uids uids;
     char warning[PG_TEXT_SIZE];   /* What pgBackRest has said of its file. */
     struct backups_note verified; /* A result that the next look takes. */
+    bool has_seen_stanza;         /* In any look. */
     bool has_new_notes;           /* The repository lacks those of `found`. */
 };
 
@@ -102,6 +104,8 @@ struct schedule_survey {
     struct pg_windows windows;
     struct backups_damage damage;
     uint64_t verified_wall_ms; /* Of the verification that the windows know. */
+    bool lacks_archived; /* PostgreSQL calls a segment archived that lies behind the archive's end.
+                          */
     uint32_t foreign_timeline;
     bool may_have_twin; /* A foreign timeline with our number, ... */
     uint64_t twin_ms;   /* ... as it has seemed since then. */
@@ -164,13 +168,6 @@ struct schedule_chores {
     uint64_t yielded_wall_ms; /* When keep_days last gave a backup up. */
 };
 
-/* The search for repo2 and later ones. */
-struct schedule_others {
-    uint64_t searched_ms;                  /* 0: a search is wanted. */
-    uint32_t asked_count;                  /* Of the search that runs. */
-    bool exists[BACKUPS_REPOSITORIES + 1]; /* By their numbers. */
-};
-
 struct schedule {
     uint32_t place; /* See backups_place(). */
     struct schedule_running running;
@@ -179,7 +176,6 @@ struct schedule {
     struct schedule_survey survey;
     struct schedule_missing missing;
     struct schedule_chores chores;
-    struct schedule_others others;
     /* These two are large, and most of their memory is never touched. */
     struct backups_verify verify;
     struct backups_archive archive;
@@ -194,6 +190,7 @@ struct schedule_turn {
 
 /* --- task.c --- */
 
+void schedule_clear(struct schedule_update *update);
 /* Asks the caller to run the call that the update has. */
 void schedule_begin(const struct schedule_turn *turn, enum schedule_task task);
 const char *schedule_task_name(enum schedule_task task);
@@ -255,6 +252,8 @@ MUST_CHECK bool schedule_take_commit(
 
 /* --- missing.c. These need an answer in the facts, and so do those of chores.c. --- */
 
+/* True if the stanza is missing where it should exist, so that only a user may create it. */
+bool schedule_has_lost_stanza(const struct schedule *schedule, const struct schedule_facts *facts);
 enum schedule_task schedule_find_missing(
     const struct schedule *schedule, const struct schedule_facts *facts);
 /* When that task may begin; TIME_NEVER if a fact must change first. */

@@ -15,8 +15,9 @@ bool schedule_is_unsure(const struct schedule *schedule)
 {
     const struct schedule_survey *survey = &schedule->survey;
 
-    return survey->has_failed || survey->damage.awaits_wal || survey->may_have_twin ||
-           survey->suspected.words[0] != '\0' || survey->manifests.unreadable[0] != '\0' ||
+    return survey->has_failed || survey->lacks_archived || survey->damage.awaits_wal ||
+           survey->may_have_twin || survey->suspected.words[0] != '\0' ||
+           survey->manifests.unreadable[0] != '\0' ||
            (survey->windows.are_known && !survey->manifests.has_judged);
 }
 
@@ -111,6 +112,7 @@ static void end_without_windows(const struct schedule_turn *turn)
 
     survey->windows = (struct pg_windows){.are_known = false};
     survey->damage = (struct backups_damage){.has_ended = false};
+    survey->lacks_archived = false;
     survey->foreign_timeline = 0;
     survey->manifests.unreadable[0] = '\0';
     end_survey(turn);

@@ -1,6 +1,8 @@
 /*
  * What all tasks have in common: their names, their limits, and the pauses between them.
  */
+#include <string.h>
+
 #include "backup/schedule/state.h"
 #include "base/assert.h"
 #include "base/number.h"
@@ -35,8 +37,16 @@ static const struct {
     [SCHEDULE_ANNOTATE] = {"annotate",       STANDSTILL_MS, true,  true },
     [SCHEDULE_EXPIRE] = {"expire",         STANDSTILL_MS, true,  false},
     [SCHEDULE_VERIFY] = {"verify",         STANDSTILL_MS, true,  false},
-    [SCHEDULE_FIND_REPOSITORY] = {"help",           COMMAND_MS,    false, true },
 };
+
+void schedule_clear(struct schedule_update *update)
+{
+    update->kills = false;
+    update->task = SCHEDULE_NOTHING;
+    update->hides = 0;
+    update->has_written = false;
+    update->message_count = 0;
+}
 
 void schedule_begin(const struct schedule_turn *turn, enum schedule_task task)
 {
@@ -67,13 +77,20 @@ void schedule_say(
     const struct schedule_turn *turn, enum schedule_level level, const char *format, ...)
 {
     struct schedule_message *message;
+    size_t length = 0;
     va_list args;
 
     ASSERT(turn->update->message_count < SCHEDULE_MESSAGES_MAX);
     message = &turn->update->messages[turn->update->message_count++];
     message->level = level;
+    if (turn->facts->others != 0) {
+        text_print(
+            message->text, sizeof message->text,
+            "repo%u: ", (unsigned)repos_number(turn->facts->conf));
+        length = strlen(message->text);
+    }
     va_start(args, format);
-    text_printv(message->text, sizeof message->text, format, args);
+    text_printv(message->text + length, sizeof message->text - length, format, args);
     va_end(args);
 }
 

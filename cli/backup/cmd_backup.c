@@ -14,7 +14,8 @@
 #include "cli/told_findings.h"
 #include "conf/size_sys.h"
 
-static int list(const struct backup_job *job)
+/* Without the name of a repository it shows all. */
+static int list(const struct backup_job *job, const char *typed)
 {
     struct backups_call call;
     struct err err;
@@ -23,6 +24,9 @@ static int list(const struct backup_job *job)
         return ctl_fail(&err);
     }
     backups_call_begin(&call, &job->repository.backup);
+    if (repos_read_name(typed) != 0) {
+        backups_call_add(&call, "--repo=%u", (unsigned)repos_read_name(typed));
+    }
     backups_call_add(&call, "info");
     return repository_run_shown(&job->repository, &call, &(struct run){0}) == 0 ? CTL_OK
                                                                                 : CTL_FAILED;
@@ -211,11 +215,23 @@ static int back_up(struct backup_job *job, bool is_full)
         return explain_failure(job, status, archives);
     }
     backup_warn_of_copies(job, begun_wall_ms);
-    if (order.is_full) {
+    if (order.is_full && backup->other_repo == 0) {
         backup_tell_expiry(job, &program);
     }
     (void)printf("Success: the backup is in the stanza %s\n", backup->stanza);
     return CTL_OK;
+}
+
+/* Only a backup shows that the repository takes one, so the schedule begins after the first. */
+static int enable_further(struct backup_job *job)
+{
+    struct err err;
+
+    if (backup_prepare_further(job, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)printf("Taking a backup in repo%u.\n", (unsigned)job->repository.backup.other_repo);
+    return back_up(job, false) == CTL_OK ? backup_schedule_further(job) : CTL_FAILED;
 }
 
 /* True if an option says how a test is made. */
@@ -227,7 +243,8 @@ static bool shapes_test(const struct restore_test_request *test)
 
 static int run_verb(struct ctl *ctl, int argc, char **argv)
 {
-    static const char usage[] = "backup [OPTION]... enable [DIR] | list | now | verify | test";
+    static const char usage[] =
+        "backup [OPTION]... enable [DIR | repo2] | list | now | verify | test";
     static struct backup_job job; /* It is large. */
     const char *stanza = NULL;
     const char *directory = NULL;
@@ -239,7 +256,7 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
             "enable, list, test: its name; default that of the cluster"),
         OPTION_VALUE(
             "repository", 0, &directory, "DIR",
-            "list, test, with --stanza: where it is; needs no node"),
+            "a name such as repo2; list, test: also a directory"),
         OPTION_FLAG(
             "restart", 0, &job.restarts,
             "enable: then restart PostgreSQL where a restart is pending"),
@@ -264,7 +281,10 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
     const char *verb = call.count == 0 ? "" : call.words[0];
     const bool enables =
         text_equal(verb, "enable") && call.count <= 2 && directory == NULL && !is_full;
-    const bool is_plain = call.count == 1 && stanza == NULL && directory == NULL && !job.restarts;
+    const bool is_plain = call.count == 1 && stanza == NULL &&
+                          (directory == NULL || repos_read_name(directory) != 0) && !job.restarts;
+    const char *further =
+        enables && call.count == 2 && repos_read_name(call.words[1]) > 1 ? call.words[1] : NULL;
     const bool lists = is_plain && text_equal(verb, "list") && !is_full;
     const bool verifies = is_plain && text_equal(verb, "verify") && !is_full;
     struct err err;
@@ -282,13 +302,15 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
     }
     if (text_equal(verb, "list") && call.count == 1 && stanza != NULL && !job.restarts &&
         !is_full) {
-        job.repository.backup = (struct conf_backup){.stanza = stanza, .directory = directory};
+        job.repository.backup = (struct conf_backup){.stanza = stanza};
+        repos_choose(&job.repository.backup, directory);
         if (backup_access_check_names(&job.repository.backup, &err) != STATUS_OK) {
             return ctl_fail(&err);
         }
-        return list(&job) == CTL_OK ? backup_show_noted(&job.repository) : CTL_FAILED;
+        return list(&job, directory) == CTL_OK ? backup_show_noted(&job.repository) : CTL_FAILED;
     }
-    if (!enables && !lists && !verifies && !(is_plain && text_equal(verb, "now"))) {
+    if ((!enables && !lists && !verifies && !(is_plain && text_equal(verb, "now"))) ||
+        (further != NULL && (stanza != NULL || job.restarts))) {
         return ctl_call_usage(&call, usage);
     }
     if (backup_read_node(&job, !lists, &err) != STATUS_OK) {
@@ -298,16 +320,22 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
         status = CTL_OK;
     } else if (job.node.file.conf.witness) {
         status = ctl_error("this node is a witness; run this on one that has a PostgreSQL");
-    } else if (enables) {
-        status = backup_enable(&job, call.words[1], stanza);
+    } else if (enables && further == NULL) {
+        status =
+            backup_enable(&job, repos_read_name(call.words[1]) == 1 ? NULL : call.words[1], stanza);
     } else if (job.node.dynamic.backup.stanza == NULL) {
         status = ctl_error("backups are off; `" CTL_NAME " backup enable DIR` turns them on");
-    } else if (lists) {
-        status = list(&job) == CTL_OK ? backup_show_windows(ctl) : CTL_FAILED;
-    } else if (check_primary(&job) != CTL_OK) {
-        status = CTL_FAILED;
     } else {
-        status = verifies ? backup_verify(&job) : back_up(&job, is_full);
+        repos_choose(&job.repository.backup, further != NULL ? further : directory);
+        if (lists) {
+            status = list(&job, directory) == CTL_OK ? backup_show_windows(ctl) : CTL_FAILED;
+        } else if (check_primary(&job) != CTL_OK) {
+            status = CTL_FAILED;
+        } else if (further != NULL) {
+            status = enable_further(&job);
+        } else {
+            status = verifies ? backup_verify(&job) : back_up(&job, is_full);
+        }
     }
     query_close(job.answer);
     conf_unload(&job.node.file);

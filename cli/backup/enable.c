@@ -43,14 +43,11 @@ static bool has_word(const char *command, const char *before, const char *word)
 
 static bool is_daemons(const struct backup_job *job, const char *command)
 {
-    char own[BACKUP_COMMAND_SIZE];
+    const struct conf_backup *backup = &job->node.dynamic.backup;
+    const char *data_dir = job->node.postgresql.data_dir;
 
-    if (job->node.dynamic.backup.stanza == NULL) {
-        return false;
-    }
-    backup_print_wal_command(
-        &job->node.dynamic.backup, job->node.postgresql.data_dir, BACKUP_PUSH, own);
-    return text_equal(command, own);
+    return backup_is_push_command(backup, data_dir, false, command) ||
+           backup_is_push_command(backup, data_dir, true, command);
 }
 
 /* What the user has set wins over what auto_backup brings, so it has to lead to the same stanza. */

@@ -53,6 +53,11 @@ bool backup_is_told(const struct backup_job *job, enum column column);
 /* `backup enable`. Each argument may be NULL. Returns an exit status. */
 int backup_enable(struct backup_job *job, const char *directory, const char *stanza);
 
+/* For `backup enable repo2`, on the primary. The first one creates the stanza if it is missing. The
+ * second one turns the schedule on, and returns an exit status. */
+MUST_CHECK enum status backup_prepare_further(const struct backup_job *job, struct err *err);
+int backup_schedule_further(const struct backup_job *job);
+
 /* Runs the call of a backup, and returns what run_process() does. With `watches` it gives up if
  * the backup waits for an archiver that stands still, or that only reports success. `answer` loses
  * its columns. */

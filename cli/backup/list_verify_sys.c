@@ -6,10 +6,12 @@
 
 #include "backup/pgbackrest/program.h"
 #include "backup/pgbackrest/verify.h"
+#include "base/amount.h"
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "base/number.h"
+#include "base/time.h"
 #include "base/when.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
@@ -18,6 +20,7 @@
 #include "cli/kit/server_sys.h"
 #include "cli/member.h"
 #include "cli/output/outlook.h"
+#include "cli/output/visible.h"
 #include "conf/backup.h"
 
 #define POLL_MS 500
@@ -54,8 +57,44 @@ static void print_windows(const struct node *cluster)
     (void)fputs(lines, stdout);
 }
 
+static uint64_t read_time(const struct node *node, const char *key)
+{
+    struct when when;
+    uint64_t wall_ms = 0;
+
+    return when_parse(member_field(node, key), &when) && when_to_wall_ms(&when, &wall_ms) ? wall_ms
+                                                                                          : 0;
+}
+
+static void print_repository(const struct node *repository)
+{
+    const uint64_t last_wall_ms = read_time(repository, "last");
+    char line[512];
+    struct text text;
+
+    text_init(&text, line, sizeof line);
+    visible_add(&text, member_field(repository, "name"));
+    text_add(&text, member_flag(repository, "encrypted") ? " (encrypted)" : " (not encrypted)");
+    text_add(&text, member_flag(repository, "reachable") ? ": " : " cannot be read: ");
+    if (last_wall_ms == 0) {
+        text_add(&text, "no backup is known");
+    } else {
+        text_add(&text, "the last backup is ");
+        amount_add_span(&text, time_since(clock_wall_ms(), last_wall_ms) / 1000 * 1000);
+        text_add(&text, " old");
+    }
+    if (read_time(repository, "to") != 0) {
+        text_add(&text, ", and restores reach from ");
+        visible_add(&text, member_field(repository, "from"));
+        text_add(&text, " to at least ");
+        visible_add(&text, member_field(repository, "to"));
+    }
+    (void)printf("%s.\n", line);
+}
+
 int backup_show_windows(struct ctl *ctl)
 {
+    const struct node *several;
     struct node *cluster = NULL;
     struct err err;
 
@@ -64,6 +103,11 @@ int backup_show_windows(struct ctl *ctl)
         return CTL_OK;
     }
     print_windows(cluster);
+    several = tree_get(cluster, "backup.repositories");
+    for (const struct node *at = several == NULL ? NULL : several->first; at != NULL;
+         at = at->next) {
+        print_repository(at);
+    }
     return CTL_OK;
 }
 
@@ -152,11 +196,22 @@ static enum status hand_over(
 
 static bool has_taken(const struct node *backup, uint64_t wall_ms)
 {
-    struct when when;
-    uint64_t shown_wall_ms = 0;
+    return read_time(backup, "verified") >= wall_ms / 1000 * 1000;
+}
 
-    return when_parse(member_field(backup, "verified"), &when) &&
-           when_to_wall_ms(&when, &shown_wall_ms) && shown_wall_ms >= wall_ms / 1000 * 1000;
+/* The cluster tells only of the verifications of repo1. */
+static int conclude_further(const struct conf_backup *backup, const struct backups_note *note)
+{
+    if (note->words[0] != '\0') {
+        return ctl_error(
+            "these backups and segments in repo%u are damaged:%s", (unsigned)backup->other_repo,
+            note->words);
+    }
+    (void)printf(
+        "Success: no file in repo%u is damaged. `" CTL_NAME
+        " list` reports any gap in its archive.\n",
+        (unsigned)backup->other_repo);
+    return CTL_OK;
 }
 
 static int conclude(struct ctl *ctl, const struct backups_note *note)
@@ -212,7 +267,9 @@ int backup_verify(const struct backup_job *job)
     if (status != STATUS_OK || hand_over(job, &found.verified, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    return conclude(job->ctl, &found.verified);
+    return job->repository.backup.other_repo == 0
+               ? conclude(job->ctl, &found.verified)
+               : conclude_further(&job->repository.backup, &found.verified);
 }
 
 void backup_warn_of_copies(const struct backup_job *job, uint64_t since_wall_ms)

@@ -64,9 +64,7 @@ static enum status read_options(
     if (request->stanza != NULL) {
         recovery->backup.stanza = request->stanza;
     }
-    if (request->repository != NULL) {
-        recovery->backup.directory = request->repository;
-    }
+    repos_choose(&recovery->backup, request->repository);
     if (recovery->backup.stanza == NULL) {
         return ERR(err, INVALID, "backups are off; `" CTL_NAME " backup enable DIR` turns them on");
     }

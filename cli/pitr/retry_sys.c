@@ -84,11 +84,14 @@ bool retry_can_serve(void)
 void retry_print_command(
     const struct conf_backup *backup, bool screens, char command[BACKUP_COMMAND_SIZE])
 {
+    char words[256];
     char get[BACKUP_COMMAND_SIZE];
     struct text text;
 
-    backup_print_wal_command(
-        backup, NULL, "--pg1-path=\"$PWD\" --no-archive-async" BACKUP_QUIET " " BACKUP_GET, get);
+    text_print(
+        words, sizeof words, "--repo=%u %s", (unsigned)repos_number(backup),
+        "--pg1-path=\"$PWD\" --no-archive-async" BACKUP_QUIET " " BACKUP_GET);
+    backup_print_wal_command(backup, NULL, words, get);
     text_init(&text, command, BACKUP_COMMAND_SIZE);
     if (retry_can_serve()) {
         backup_add_wal_word(&text, own_program());

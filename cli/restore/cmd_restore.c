@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/http/listen_sys.h"
+#include "backup/repos.h"
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/cmd.h"
@@ -173,10 +174,11 @@ static int find_stanza(const struct request *request, struct restore *restore)
         restore->recovery.cluster =
             (uint32_t)(strtoull(member_field(tree_child(state, "raft"), "cluster_id"), NULL, 16) >> 32);
     }
-    if (request->repository != NULL && backup_why_no_directory(request->repository) != NULL) {
+    if (request->repository != NULL && repos_read_name(request->repository) == 0 &&
+        backup_why_no_directory(request->repository) != NULL) {
         return ctl_error("--repository: %s", backup_why_no_directory(request->repository));
     }
-    backup->directory = request->repository != NULL ? request->repository : backup->directory;
+    repos_choose(backup, request->repository);
     if (request->stanza != NULL && backup_why_no_stanza(request->stanza) != NULL) {
         return ctl_error("--stanza: %s", backup_why_no_stanza(request->stanza));
     }
@@ -563,7 +565,7 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE("stanza", 0, &request.stanza, "NAME", "of pgBackRest, if you have set it up"),
         OPTION_VALUE(
             "repository", 0, &request.repository, "DIR",
-            "of the backups, on a machine that is no node"),
+            "the backups' directory, or a name such as repo2"),
         OPTION_VALUE(
             "timeline", 0, &request.timeline, "NUMBER",
             "follow this one, and not the one that served"),

@@ -161,8 +161,9 @@ static int plan_recovery(void *argument)
     if (repository_read(&repository, &backups, &err) != STATUS_OK) {
         return ctl_error(
             "%s. In pgbackrest.conf, check the keys of a bucket, and for an encrypted repository "
-            "repo1-cipher-type and repo1-cipher-pass",
-            err.text);
+            "repo%u-cipher-type and repo%u-cipher-pass",
+            err.text, (unsigned)repos_number(&repository.backup),
+            (unsigned)repos_number(&repository.backup));
     }
     status = check_stanza(job, &backups);
     backups_free(&backups);
@@ -185,10 +186,17 @@ int from_backup_choose(struct setup *job)
     struct err err;
 
     recovery->backup.stanza = choice->stanza != NULL ? choice->stanza : choice->scope;
-    recovery->backup.directory = backup_access_directory(choice->from_backup);
+    repos_choose(&recovery->backup, backup_access_directory(choice->from_backup));
     if (choice->is_lost == choice->is_copy) {
         return ctl_error("--from-backup needs either --lost, if this cluster takes the place of "
                          "the old one, or --copy, if the old one goes on");
+    }
+    if (choice->is_lost && recovery->backup.other_repo != 0 &&
+        (choice->backup == NULL || repos_read_name(choice->backup) != 0)) {
+        return ctl_error(
+            "--from-backup %s --lost also needs --backup, with the directory of the new local "
+            "repository, or with the word pgbackrest.conf for its repo1",
+            choice->from_backup);
     }
     if (choice->is_copy && text_equal(recovery->backup.stanza, choice->scope)) {
         return ctl_error("a copy needs a name of its own; give both names, as in: --stanza ha "
@@ -294,6 +302,15 @@ bool from_backup_keeps_stanza(const struct setup *job)
            (choice->backup == NULL || text_equal(choice->backup, choice->from_backup));
 }
 
+/* The new cluster archives to each repository of pgbackrest.conf, under its own name. */
+static bool takes_stanza_over(const struct setup *job)
+{
+    const struct conf_backup *backup = &job->recovery.backup;
+
+    return from_backup_keeps_stanza(job) ||
+           (backup->other_repo != 0 && text_equal(backup->stanza, job->choice.scope));
+}
+
 /* The recovery would notice a time after the last WAL only at its end, which may take hours. */
 static enum status check_last_wal(
     const struct setup *job, const struct repository *repository, struct err *err)
@@ -304,7 +321,7 @@ static enum status check_last_wal(
     char time[WHEN_SIZE];
     enum status status;
 
-    if (!doubts_time && !from_backup_keeps_stanza(job)) {
+    if (!doubts_time && !takes_stanza_over(job)) {
         return STATUS_OK;
     }
     if (repository_read(repository, &backups, err) != STATUS_OK) {
@@ -320,7 +337,7 @@ static enum status check_last_wal(
             "--to latest, or an earlier time. If the repository's clock is wrong, add --force",
             time);
     }
-    if (!from_backup_keeps_stanza(job)) {
+    if (!takes_stanza_over(job)) {
         return STATUS_OK; /* recovery_plan() has judged an archive that cannot be listed. */
     }
     if (status == STATUS_OK) {
@@ -331,6 +348,12 @@ static enum status check_last_wal(
             repository->backup.stanza, time);
     }
     return status;
+}
+
+static bool is_confirmed(const struct setup *job)
+{
+    return job->choice.force || job->source.is_recalled ||
+           prompt_confirm("Is the old cluster lost for good?");
 }
 
 int from_backup_check(struct setup *job)
@@ -368,7 +391,12 @@ int from_backup_check(struct setup *job)
         return CTL_FAILED;
     }
     from_backup_announce_port(job);
-    return job->choice.checks ? try_recovery(job, DIRS_PATH("%s/" TRIAL_DIR, above)) : CTL_OK;
+    if (job->choice.checks) {
+        return try_recovery(job, DIRS_PATH("%s/" TRIAL_DIR, above));
+    }
+    return from_backup_keeps_stanza(job) || !takes_stanza_over(job) || is_confirmed(job)
+               ? CTL_OK
+               : CTL_FAILED;
 }
 
 int from_backup_take_stanza(struct setup *job)
@@ -376,8 +404,7 @@ int from_backup_take_stanza(struct setup *job)
     struct tree *tree = &job->ctl->tree;
     struct err err;
 
-    if (!job->choice.force && !job->source.is_recalled &&
-        !prompt_confirm("Is the old cluster lost for good?")) {
+    if (!is_confirmed(job)) {
         return CTL_FAILED;
     }
     tree_put_path(
@@ -547,7 +574,7 @@ static int fetch(void *argument)
         import_check_databases(recovery, &lacks, &err) != STATUS_OK ||
         import_ask_locale(recovery, imported.locale, &err) != STATUS_OK ||
         recovery_end(recovery, &err) != STATUS_OK ||
-        (from_backup_keeps_stanza(job) && note_left(job, &err) != STATUS_OK) ||
+        (takes_stanza_over(job) && note_left(job, &err) != STATUS_OK) ||
         import_take(&imported, &err) != STATUS_OK) {
         return explain_failure(recovery, &err);
     }

@@ -173,8 +173,8 @@ METRICS_HEAD = """
 def metrics() -> Iterator[tuple[str, str, str]]:
     """The name, the type and the help of each."""
     source = (ROOT / "api/metrics.c").read_text()
-    for prefix, array in (("pgbaton", "own"), ("patroni", "known")):
-        entries = source.split(f"struct metric {array}[] = {{")[1].split("\n};")[0]
+    for prefix, array in (("pgbaton", "own"), ("pgbaton", "of_repositories"), ("patroni", "known")):
+        entries = source.split(f" {array}[] = {{")[1].split("\n};")[0]
         for kind, name, text in re.findall(r'(GAUGE|COUNTER)\(\s*(\w+),((?:\s*"[^"]*")+)', entries):
             yield f"{prefix}_{name}", kind.lower(), "".join(re.findall('"([^"]*)"', text))
 
@@ -219,7 +219,7 @@ CLAUSES = {
     "stop it{how}": "stop it", "{first}put": "put", "{first}`": "`", "{in}": " in ",
     "{of_role}": ' of the role "{role}"', "locale{name}": 'locale "{name}"',
     "{pause}": "the cluster is paused, and its", "{begin_or_end}": "begin",
-    "repo{*number}": "repo2", "--repo={number}": "--repo=2",
+    "repo{*number}": "repo2", "repo{number}": "repo2",
     "{ended_or_failed_to_start}": "failed to start, or ended several times",
     "{advice_that_fits_the_blocker}":
         "for a session: see pg_stat_activity, and end that transaction if it is not needed",

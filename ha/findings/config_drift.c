@@ -221,6 +221,23 @@ static void tell_backups(const struct pair *pair, struct findings *found)
     }
 }
 
+static void tell_further_backups(const struct pair *pair, struct findings *found)
+{
+    for (uint32_t i = 1; i < PG_REPOSITORIES && pair->is_primary_heard; i++) {
+        const struct pg_repository *own = &pair->own->backups.repositories[i];
+        const uint64_t last_wall_ms = pair->primary->backups.repositories[i].last_wall_ms;
+
+        if (own->last_wall_ms < last_wall_ms &&
+            own->looked_wall_ms > last_wall_ms + BACKUP_SEEN_MS) {
+            char name[sizeof pair->primary->member.name + sizeof " in repo1"];
+
+            text_print(
+                name, sizeof name, "%s in repo%u", pair->primary->member.name, (unsigned)i + 1);
+            findings_add(found, FINDING_BACKUP_REPOSITORY_DIFFERS, name);
+        }
+    }
+}
+
 static bool has_other_libc(const struct pair *pair)
 {
     const char *own = pair->own->clients.libc;
@@ -267,6 +284,7 @@ static const struct subject {
     {.tell = tell_names},
     {.tell = tell_parameters},
     {.tell = tell_backups},
+    {.tell = tell_further_backups},
     {.tell = tell_update, .is_for_all = true},
 };
 /* clang-format on */

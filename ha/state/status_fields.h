@@ -177,6 +177,26 @@
     X(LATER, UINT, "backups.to.2", backups.windows.items[2].to_wall_ms)                   \
     X(LATER, UINT, "backups.from.3", backups.windows.items[3].from_wall_ms)               \
     X(LATER, UINT, "backups.to.3", backups.windows.items[3].to_wall_ms)                   \
+    X(LATER, UINT, "repo1.flags", backups.repositories[0].flags)                          \
+    X(LATER, UINT, "repo1.looked", backups.repositories[0].looked_wall_ms)                \
+    X(LATER, UINT, "repo1.last", backups.repositories[0].last_wall_ms)                    \
+    X(LATER, UINT, "repo1.from", backups.repositories[0].window.from_wall_ms)             \
+    X(LATER, UINT, "repo1.to", backups.repositories[0].window.to_wall_ms)                 \
+    X(LATER, UINT, "repo2.flags", backups.repositories[1].flags)                          \
+    X(LATER, UINT, "repo2.looked", backups.repositories[1].looked_wall_ms)                \
+    X(LATER, UINT, "repo2.last", backups.repositories[1].last_wall_ms)                    \
+    X(LATER, UINT, "repo2.from", backups.repositories[1].window.from_wall_ms)             \
+    X(LATER, UINT, "repo2.to", backups.repositories[1].window.to_wall_ms)                 \
+    X(LATER, UINT, "repo3.flags", backups.repositories[2].flags)                          \
+    X(LATER, UINT, "repo3.looked", backups.repositories[2].looked_wall_ms)                \
+    X(LATER, UINT, "repo3.last", backups.repositories[2].last_wall_ms)                    \
+    X(LATER, UINT, "repo3.from", backups.repositories[2].window.from_wall_ms)             \
+    X(LATER, UINT, "repo3.to", backups.repositories[2].window.to_wall_ms)                 \
+    X(LATER, UINT, "repo4.flags", backups.repositories[3].flags)                          \
+    X(LATER, UINT, "repo4.looked", backups.repositories[3].looked_wall_ms)                \
+    X(LATER, UINT, "repo4.last", backups.repositories[3].last_wall_ms)                    \
+    X(LATER, UINT, "repo4.from", backups.repositories[3].window.from_wall_ms)             \
+    X(LATER, UINT, "repo4.to", backups.repositories[3].window.to_wall_ms)                 \
     X(LATER, UINT, "tested.passed", restore_test.passed_wall_ms)                          \
     X(LATER, UINT, "tested.took", restore_test.took_ms)                                   \
     X(LATER, UINT, "tested.failed", restore_test.failed_wall_ms)                          \

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "backup/calendar.h"
+#include "backup/pgbackrest/output.h"
 #include "backup/retention.h"
 #include "base/assert.h"
 #include "base/text.h"
@@ -232,11 +233,44 @@ static void test_a_backup_of_cron_does_not_serve_the_slot_of_a_full_one(void **s
     assert_int_equal(backups_due_wall_ms(&found, &daily, now_ms), BEGIN + slot_ms + DAY_MS);
 }
 
+static void test_a_missing_passphrase_is_named(void **state)
+{
+    static const char output[] =
+        "[{\"cipher\":\"none\",\"repo\":[{\"cipher\":\"none\",\"key\":2,\"status\":{\"code\":99,"
+        "\"message\":\"[FormatError] unable to load info file:\\nFormatError: key/value found "
+        "outside of section at line 1: Salted__\x93\x01\xff\"}}]}]";
+    struct backups found;
+    struct err err;
+
+    (void)state;
+    assert_int_equal(backups_parse(output, strlen(output), &found, &err), STATUS_IO);
+    assert_non_null(strstr(err.text, "repo2-cipher-pass"));
+}
+
+static void test_a_file_counts_as_sent_only_if_just_the_other_repositories_refuse(void **state)
+{
+    static const char some[] = "ERROR: [104]: archive-push command encountered error(s):\n"
+                               "       repo1: [FileOpenError] unable to load info file\n"
+                               "       repo3: [FileWriteError] No space left on device\n";
+    char why[256];
+
+    (void)state;
+    assert_false(backups_find_refusal(104, some, 2, why, sizeof why));
+    assert_true(backups_find_refusal(104, some, 3, why, sizeof why));
+    assert_string_equal(why, "[FileWriteError] No space left on device");
+    assert_true(backups_find_refusal(143, some, 2, why, sizeof why));
+    assert_true(backups_find_refusal(104, "ERROR: [104]: other words\n", 2, why, sizeof why));
+    /* archive-push-queue-max has dropped it. */
+    assert_true(backups_find_refusal(0, "WARN: dropped WAL file\n", 2, why, sizeof why));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_backups_of_both_databases_of_a_stanza_are_read),
         cmocka_unit_test(test_annotations_and_the_size_of_a_segment_are_read),
+        cmocka_unit_test(test_a_missing_passphrase_is_named),
+        cmocka_unit_test(test_a_file_counts_as_sent_only_if_just_the_other_repositories_refuse),
         cmocka_unit_test(test_thousands_of_backups_are_read),
         cmocka_unit_test(test_a_repository_that_cannot_be_read_is_not_an_empty_one),
         cmocka_unit_test(test_the_stanza_of_another_database_is_taken_over_only_after_an_upgrade),

@@ -279,6 +279,7 @@ static bool is_metric(const char *name)
 
     api_node_init(&node);
     node.facts.backups.windows.are_known = true;
+    node.facts.backups.repositories[0].flags = PG_REPOSITORY_EXISTS;
     show = api_node_show(&node);
     text_init(&text, data, sizeof data);
     metrics_print(&show, &text);

@@ -74,7 +74,8 @@ bool archive_works(void)
     if (site.has_user_command) {
         return !repository->is_absent && !repository->is_filled;
     }
-    return fake_takes_wal(repository, &world.cluster.server);
+    return fake_takes_wal(repository, &world.cluster.server) &&
+           (!site.has_offsite || fake_takes_wal(&world.offsite, &world.cluster.server));
 }
 
 bool archive_awaits_stanza(void)
@@ -143,6 +144,22 @@ static void put_into_repository(const struct wal_file *file)
     }
 }
 
+bool archive_deliver(struct fake_repository *into, const struct wal_file *file)
+{
+    const struct pg_position begin = file->name.begin;
+
+    if (!fake_takes_wal(into, &world.cluster.server)) {
+        return false;
+    }
+    if (begin.lsn == 0) {
+        into->databases[into->database].histories[begin.timeline] =
+            world.cluster.timelines[begin.timeline].history;
+    } else if (!file->name.is_partial && fake_find_segment(into, into->database, begin) == NULL) {
+        fake_push(into, begin, file->commit, now_wall_ms());
+    }
+    return true;
+}
+
 /* --- A call --- */
 
 static enum push_exit store(const struct wal_file *file)
@@ -152,7 +169,15 @@ static enum push_exit store(const struct wal_file *file)
     if (site.has_user_command && (entry != NULL || !archive_works())) {
         return PUSH_REFUSED;
     }
-    if (!archive_works()) {
+    if (site.has_offsite && (entry == NULL || entry->file.end_lsn == file->end_lsn)) {
+        const bool works = archive_works();
+
+        (void)archive_deliver(repository, file); /* Each repository that works gets it. */
+        (void)archive_deliver(&world.offsite, file);
+        if (!works) {
+            return PUSH_FAILED;
+        }
+    } else if (!archive_works()) {
         return PUSH_FAILED;
     }
     if (entry != NULL && entry->file.end_lsn != file->end_lsn) {

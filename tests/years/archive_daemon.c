@@ -7,8 +7,10 @@
 
 #include "backup/archive/state.h"
 #include "tests/years/check_archive.h"
+#include "tests/years/offsite.h"
 
 #define HASTE_MS      (5 * SECOND)
+#define LOCK_MS       (10 * SECOND)
 #define EXIT_KILLED   137
 #define TASKS_AT_ONCE 5000 /* More tasks in one moment are a circle. */
 
@@ -17,6 +19,7 @@ struct lane {
     uint64_t end_ms;
     uint64_t limit_ms;
     bool is_killed;
+    bool meets_lock;
     struct push push;
 };
 
@@ -57,6 +60,7 @@ static struct archive_facts collect_facts(const struct fake_node *node)
         .follows = node->follows,
         .switches_without_command = true,
         .call_id = node->archiver.push.runs ? node->archiver.push.begun_ms : 0,
+        .repositories = offsite_several(node),
         .has_auto_backup = world.conf.stanza != NULL,
         .are_backups_off = world.conf.stanza == NULL,
         .allows_gap = world.conf.allow_gap,
@@ -128,6 +132,35 @@ static void take_topic(struct fake_node *node, const struct archive_topic *topic
     }
 }
 
+static bool holds_lock(const struct push *push, struct wal_name name)
+{
+    return push->runs && wal_compare(push->file.name, name) == 0 &&
+           push_end_ms(push) > now_ms() + LOCK_MS;
+}
+
+static void begin_relay(struct fake_node *node, struct lane *lane)
+{
+    const struct lane *offer = &daemon_of(node)->lanes[ARCHIVE_LANE_BACKLOG];
+    const struct wal_name name = archive_tasks_name(&lane->task);
+
+    lane->meets_lock = holds_lock(&offer->push, name) && offer->limit_ms > now_ms() + LOCK_MS;
+    if (holds_lock(&node->archiver.push, name) &&
+        lane->task.ends_call == node->archiver.push.begun_ms) {
+        if (node->archiver.push.begun_ms + 30 * SECOND > now_ms() || world.is_paused) {
+            fail("%s kills a call of the archiver without need", node->name);
+        }
+        happen("daemon: it kills a call of the archiver that hangs");
+        push_kill(&node->archiver.push);
+    } else {
+        lane->meets_lock |= holds_lock(&node->archiver.push, name);
+    }
+    if (lane->meets_lock) {
+        lane->end_ms += LOCK_MS;
+    } else if (lane->task.repository == 2 && (site.hangs || site.is_slow)) {
+        lane->end_ms = site.hangs ? NEVER : now_ms() + site.push_ms;
+    }
+}
+
 static void begin_task(struct fake_node *node, const struct archive_task *task)
 {
     struct daemon *daemon = daemon_of(node);
@@ -146,6 +179,9 @@ static void begin_task(struct fake_node *node, const struct archive_task *task)
     file = task->kind == ARCHIVE_PUSH ? wal_find(node, archive_tasks_name(task)) : NULL;
     if (file != NULL) {
         push_begin(&lane->push, file);
+    }
+    if (task->kind == ARCHIVE_RELAY) {
+        begin_relay(node, lane);
     }
 }
 
@@ -195,6 +231,9 @@ static uint64_t find_end_ms(const struct lane *lane)
     if (lane->push.runs) {
         return u64_min(u64_max(push_end_ms(&lane->push), lane->end_ms), lane->limit_ms);
     }
+    if (lane->task.kind == ARCHIVE_RELAY) {
+        return u64_min(lane->end_ms, lane->limit_ms);
+    }
     return lane->task.kind == ARCHIVE_COMPARE && site.hangs ? lane->limit_ms : lane->end_ms;
 }
 
@@ -227,11 +266,41 @@ static struct archive_result end_push(struct fake_node *node, struct lane *lane)
     return result;
 }
 
+static struct archive_result end_relay(struct fake_node *node, const struct lane *lane)
+{
+    const struct wal_file *file = wal_find(node, archive_tasks_name(&lane->task));
+
+    if (lane->meets_lock && lane->task.repository == 1 && !world.is_paused) {
+        pulse_quicken();
+    }
+    if (lane->meets_lock) {
+        return (struct archive_result){.outcome = ARCHIVE_NEEDLESS};
+    }
+    if (file != NULL && is_segment(file->name) &&
+        file->end_lsn != file->name.begin.lsn + SEGMENT_BYTES) {
+        fail("%s sends %s, and this copy is not whole", node->name, lane->task.name);
+    }
+    if (file == NULL || lane->end_ms > now_ms() ||
+        !archive_deliver(offsite_repository(lane->task.repository), file)) {
+        return (struct archive_result){.outcome = ARCHIVE_FAILED, .why = "the call has failed"};
+    }
+    tally("daemon: it sends a file to one repository");
+    pulse_quicken();
+    return (struct archive_result){.outcome = ARCHIVE_DONE};
+}
+
+static struct archive_result find_result(struct fake_node *node, struct lane *lane)
+{
+    if (lane->task.kind == ARCHIVE_RELAY) {
+        return end_relay(node, lane);
+    }
+    return lane->task.kind == ARCHIVE_PUSH ? end_push(node, lane)
+                                           : archive_tasks_run(node, &lane->task);
+}
+
 static void end_task(struct fake_node *node, struct lane *lane)
 {
-    const struct archive_result result = lane->task.kind == ARCHIVE_PUSH
-                                             ? end_push(node, lane)
-                                             : archive_tasks_run(node, &lane->task);
+    const struct archive_result result = find_result(node, lane);
 
     lane->task.kind = ARCHIVE_NOTHING;
     daemon_of(node)->task_count--;
@@ -384,4 +453,9 @@ enum archive_verdict archive_daemon_take_verdict(struct fake_node *node)
 const char *archive_daemon_gap(const struct fake_node *node)
 {
     return archive_gap(&daemon_of(node)->core);
+}
+
+uint32_t archive_daemon_gap_spares(const struct fake_node *node)
+{
+    return archive_gap_spares(&daemon_of(node)->core);
 }

@@ -26,10 +26,11 @@ void archive_daemon_end_action(struct fake_node *node);
 enum archive_verdict archive_daemon_take_verdict(struct fake_node *node);
 /* What the schedule of the backups is told. */
 const char *archive_daemon_gap(const struct fake_node *node);
+uint32_t archive_daemon_gap_spares(const struct fake_node *node);
 
 /* --- archive_tasks.c --- */
 
-/* Carries out each task but ARCHIVE_PUSH, as backup/archive/task.h describes it. */
+/* Carries out each task but the two that send, as backup/archive/task.h describes it. */
 struct archive_result archive_tasks_run(struct fake_node *node, const struct archive_task *task);
 void archive_tasks_drop_marks(struct fake_node *node, enum archive_drops drops);
 struct wal_name archive_tasks_name(const struct archive_task *task);

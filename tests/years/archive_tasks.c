@@ -6,6 +6,7 @@
 #include "pgctl/format/history.h"
 #include "tests/years/archive_daemon.h"
 #include "tests/years/check_archive.h"
+#include "tests/years/offsite.h"
 
 /* The file <raft.data_dir>/unarchived of each node. */
 static struct {
@@ -100,6 +101,7 @@ static struct archive_result ask(const struct fake_node *node, const struct arch
         .mode = world.cluster.archives ? ARCHIVE_MODE_ON : ARCHIVE_MODE_OFF,
         .is_standby = node->role == ROLE_STANDBY,
         .command = find_command(node),
+        .locks = find_command(node) == ARCHIVE_COMMAND_OWN && offsite_several(node) != 0,
         .command_hash = (uint32_t)find_command(node),
         .keep_bytes = kept_bytes(node),
         .archived_count = archiver->archived_count,
@@ -160,7 +162,10 @@ static struct archive_result find_backlog(struct fake_node *node, const struct a
     if (task->marks_older) {
         mark_older(node, task);
     }
-    if (!history_next_file(timeline->history, SEGMENT_BYTES, &result.file)) {
+    if (task->with_own) {
+        result.file =
+            archive_next_file(timeline->history, task->timeline, SEGMENT_BYTES, task->file);
+    } else if (!history_next_file(timeline->history, SEGMENT_BYTES, &result.file)) {
         result.file = (struct pg_position){0};
         return result;
     }
@@ -311,6 +316,7 @@ struct archive_result archive_tasks_run(struct fake_node *node, const struct arc
         return room_tasks_run(node, task);
     case ARCHIVE_NOTHING:
     case ARCHIVE_PUSH:
+    case ARCHIVE_RELAY:
         break;
     }
     UNREACHABLE();

@@ -3,6 +3,7 @@
  * last. But then it goes in time.
  */
 #include "tests/years/check_archive.h"
+#include "tests/years/offsite.h"
 
 #define RECENT_MS    (10 * SECOND)
 #define SETTLE_MS    MINUTE /* A daemon needs this long to learn the pace, and to act. */
@@ -90,6 +91,9 @@ void check_give_up(const struct fake_node *node, const struct wal_file *file)
     check_need(node, "WAL");
     if (end_lsn > slots_oldest_lsn(node) || end_lsn + kept_bytes(node) > node->at.lsn) {
         fail("%s is given up, and stays on the disk all the same", wal_print(file->name));
+    }
+    if (site.has_offsite && check_offsite_give_up(file)) {
+        check_last_moment(node, "WAL that a repository would still take");
     }
     if (makes_progress(node)) {
         check_last_moment(node, "WAL that its archiver would send");

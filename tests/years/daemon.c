@@ -7,6 +7,7 @@
 #include "backup/schedule/state.h"
 #include "pgctl/format/wal.h"
 #include "tests/years/archive_daemon.h"
+#include "tests/years/offsite.h"
 
 #define EAGER_LOOKS   4 /* After this many looks without any work, further ones are routine. */
 #define TICKS_PER_DAY 2000
@@ -385,6 +386,7 @@ uint64_t daemon_next_ms(void)
 
 void daemon_wake(void)
 {
+    offsite_wake();
     node.tick_ms = now_ms();
     node.idle_looks = 0;
     node.has_news = true;
@@ -399,12 +401,20 @@ void daemon_note_jump(void)
 
 void daemon_reload(void)
 {
-    step((struct schedule_event){.kind = SCHEDULE_RELOADED});
+    if (site.has_offsite) {
+        offsite_send(SCHEDULE_RELOADED);
+    } else {
+        step((struct schedule_event){.kind = SCHEDULE_RELOADED});
+    }
 }
 
 void daemon_stop_postgres(void)
 {
     if (site.has_user_command) {
+        return;
+    }
+    if (site.has_offsite) {
+        offsite_send(SCHEDULE_STOPPED);
         return;
     }
     people_kill_job();
@@ -416,6 +426,7 @@ void daemon_stop_postgres(void)
 
 void daemon_replace(void)
 {
+    offsite_replace_daemon();
     kill_task(&worker);
     kill_task(&verifier);
     worker.kind = SCHEDULE_NOTHING;

@@ -4,7 +4,9 @@
 #include <inttypes.h>
 
 #include "tests/years/check_archive.h"
+#include "tests/years/offsite.h"
 
+#define OFFSITE_SEEDS 5 /* Each multiple of this is a year with a second repository. */
 #define FIRST_WALL_MS UINT64_C(1798761600000) /* 2027-01-01 */
 
 static struct fake_cluster *const cluster = &world.cluster;
@@ -23,6 +25,8 @@ enum spell {
     SLOW,
     HANGS,
     EMPTY_COMMAND,
+    OFFSITE_ABSENT,
+    OFFSITE_FILLED,
     SPELL_COUNT
 };
 
@@ -39,6 +43,8 @@ static struct {
     [SLOW] = {&site.is_slow,                       "the archive is quick again",   0},
     [HANGS] = {&site.hangs,                         "the archive answers again",    0},
     [EMPTY_COMMAND] = {&site.is_command_empty,              "archive_command is set again", 0},
+    [OFFSITE_ABSENT] = {&world.offsite.is_absent,            "repo2 is back",                0},
+    [OFFSITE_FILLED] = {&world.offsite.is_filled,            "repo2 has room again",         0},
 };
 
 static void begin_spell(enum spell spell, uint64_t most_ms)
@@ -211,6 +217,28 @@ static void slow_down_share(void)
     add_load();
 }
 
+static void lose_offsite(void)
+{
+    begin_spell(OFFSITE_ABSENT, 6 * DAY);
+    add_load();
+}
+
+static void fill_offsite(void)
+{
+    begin_spell(OFFSITE_FILLED, 4 * DAY);
+    add_load();
+}
+
+/* As `backup enable repo2`, which needs the stanza. */
+static void enable_offsite(void)
+{
+    if (world.offsite.database != 0 && world.conf.offsite_every_ms == 0) {
+        world.conf.offsite_every_ms = (int64_t)(draw(1, 2) * DAY);
+        daemon_reload();
+        check_offsite_disturb();
+    }
+}
+
 static void empty_command(void)
 {
     begin_spell(EMPTY_COMMAND, 3 * HOUR);
@@ -266,6 +294,7 @@ enum command {
     ANY,
     OWN, /* That of auto_backup. */
     USERS,
+    OFFSITE, /* That of auto_backup, with two repositories. */
 };
 
 static const struct {
@@ -275,39 +304,44 @@ static const struct {
     enum command command; /* It happens only in a year with this archive_command. */
     bool harms;           /* It may split a window. */
 } events[] = {
-    {"event: a failover",                 fail_over,        5, ANY,   false},
-    {"event: a storm",                    storm_begin,      3, ANY,   false},
-    {"event: PostgreSQL restarts",        restart_postgres, 4, ANY,   false},
-    {"event: the daemon restarts",        restart_daemon,   6, ANY,   false},
-    {"event: a reload",                   daemon_reload,    2, OWN,   false},
-    {"event: a pause",                    pause_cluster,    2, ANY,   false},
-    {"event: a restore is tried",         restore,          4, OWN,   true },
-    {"event: a major upgrade is tried",   upgrade,          1, OWN,   false},
-    {"event: backups are turned off",     turn_off,         1, OWN,   true },
-    {"event: backup now --full",          back_up_full,     8, OWN,   false},
-    {"event: backup now",                 back_up_diff,     4, OWN,   false},
-    {"event: backup verify",              people_verify,    3, OWN,   false},
-    {"event: the clock jumps ahead",      jump_ahead,       2, OWN,   false},
-    {"event: the clock jumps back",       jump_back,        2, OWN,   true },
-    {"event: the share is absent",        unmount_share,    3, ANY,   false},
-    {"event: the share is full",          fill_share,       3, ANY,   false},
-    {"event: the share hangs",            hang_share,       2, ANY,   false},
-    {"event: the share is slow",          slow_down_share,  5, ANY,   false},
-    {"event: archive_command is emptied", empty_command,    2, USERS, false},
-    {"event: a page is damaged",          damage_page,      1, OWN,   true },
-    {"event: a backup is damaged",        damage_backup,    4, OWN,   true },
-    {"event: a segment is damaged",       damage_segment,   2, OWN,   true },
-    {"event: a segment is lost",          lose_segment,     3, OWN,   true },
-    {"event: a history is lost",          lose_history,     1, OWN,   true },
+    {"event: a failover",                 fail_over,        5, ANY,     false},
+    {"event: a storm",                    storm_begin,      3, ANY,     false},
+    {"event: PostgreSQL restarts",        restart_postgres, 4, ANY,     false},
+    {"event: the daemon restarts",        restart_daemon,   6, ANY,     false},
+    {"event: a reload",                   daemon_reload,    2, OWN,     false},
+    {"event: a pause",                    pause_cluster,    2, ANY,     false},
+    {"event: a restore is tried",         restore,          4, OWN,     true },
+    {"event: a major upgrade is tried",   upgrade,          1, OWN,     false},
+    {"event: backups are turned off",     turn_off,         1, OWN,     true },
+    {"event: backup now --full",          back_up_full,     8, OWN,     false},
+    {"event: backup now",                 back_up_diff,     4, OWN,     false},
+    {"event: backup verify",              people_verify,    3, OWN,     false},
+    {"event: the clock jumps ahead",      jump_ahead,       2, OWN,     false},
+    {"event: the clock jumps back",       jump_back,        2, OWN,     true },
+    {"event: the share is absent",        unmount_share,    3, ANY,     false},
+    {"event: the share is full",          fill_share,       3, ANY,     false},
+    {"event: the share hangs",            hang_share,       2, ANY,     false},
+    {"event: the share is slow",          slow_down_share,  5, ANY,     false},
+    {"event: archive_command is emptied", empty_command,    2, USERS,   false},
+    {"event: repo2 is away",              lose_offsite,     8, OFFSITE, false},
+    {"event: repo2 is full",              fill_offsite,     3, OFFSITE, false},
+    {"event: backup enable repo2",        enable_offsite,   8, OFFSITE, false},
+    {"event: a page is damaged",          damage_page,      1, OWN,     true },
+    {"event: a backup is damaged",        damage_backup,    4, OWN,     true },
+    {"event: a segment is damaged",       damage_segment,   2, OWN,     true },
+    {"event: a segment is lost",          lose_segment,     3, OWN,     true },
+    {"event: a history is lost",          lose_history,     1, OWN,     true },
 };
 
 static size_t choose_event(void)
 {
+    const enum command own = site.has_offsite ? OFFSITE : OWN;
     uint64_t sum = 0;
     size_t chosen = 0;
 
     for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
-        if (events[i].command == (site.has_user_command ? OWN : USERS)) {
+        if (events[i].command != ANY &&
+            events[i].command != (site.has_user_command ? USERS : own)) {
             continue;
         }
         sum += events[i].weight;
@@ -394,6 +428,7 @@ static void pass_time(uint64_t until_ms)
     truth->latest_wall_ms = u64_max(truth->latest_wall_ms, now_wall_ms());
     check_watch_archive();
     check_watch_room();
+    check_offsite_watch();
     if (is_off || is_behind || world.is_paused || repository->is_absent || site.is_slow ||
         site.hangs || site.primary == NULL || storm_is_under_way() || check_has_debts()) {
         truth->troubled_ms = now_ms();
@@ -413,7 +448,7 @@ static void begin_year(void)
     cluster_init_database();
     if (site.has_user_command) {
         cluster->archives = true;
-    } else if (one_in(3)) {
+    } else if (!site.has_offsite && one_in(3)) {
         happen("year: backups begin late, on a timeline above 1");
         begin_spell(OFF, 10 * DAY);
         storm_begin();
@@ -430,15 +465,19 @@ static uint64_t run_backups(void)
     if (site.primary == NULL || site.has_user_command) {
         return NEVER;
     }
+    if (site.has_offsite) {
+        return offsite_run();
+    }
     people_run();
     daemon_run();
     return u64_min(people_next_ms(), daemon_next_ms());
 }
 
-void events_live_year(void)
+void events_live_year(uint64_t seed)
 {
     uint64_t commit_ms = 0;
 
+    site.has_offsite = seed % OFFSITE_SEEDS == 0;
     begin_year();
     while (now_ms() < 365 * DAY) {
         uint64_t next_ms;

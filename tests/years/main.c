@@ -40,7 +40,7 @@ static bool passes(uint64_t seed)
         /* This fails only under a lower limit, which serves as well. */
         (void)setrlimit(RLIMIT_CPU, &(struct rlimit){YEAR_SECONDS, YEAR_SECONDS});
         story_begin(seed);
-        events_live_year();
+        events_live_year(seed);
         _exit(0);
     }
     child = waitpid(child, &status, 0);

@@ -138,6 +138,7 @@ struct site {
 
     bool has_user_command; /* It refuses a file that the archive has. */
     bool has_restore_command;
+    bool has_offsite;         /* There is a repo2, and only that one is ever slow or hangs. */
     bool hands_over;          /* hand_over_archiving */
     bool is_command_empty;    /* The user has paused the archiving. */
     uint32_t kept_segments;   /* wal_keep_size */
@@ -240,6 +241,8 @@ const struct wal_file *archive_fetch(struct wal_name name);
 bool archive_has_orphan(struct wal_name name);
 void archive_remove(struct wal_name name);
 void archive_begin_anew(void);
+/* For one of several repositories. False if it does not take the file. */
+bool archive_deliver(struct fake_repository *into, const struct wal_file *file);
 void push_begin(struct push *push, const struct wal_file *file);
 /* NEVER if none runs, or if it hangs. */
 uint64_t push_end_ms(const struct push *push);

@@ -78,9 +78,22 @@ static void choose_user_command(void)
         site.has_restore_command, site.hands_over);
 }
 
+static void choose_offsite(void)
+{
+    tally("year: with an off-site repository");
+    repository->total_bytes = 500 * FULL_BYTES;
+    world.offsite.total_bytes = 500 * FULL_BYTES;
+    world.offsite.segment_bytes = SEGMENT_BYTES;
+    world.offsite.file.full = draw(1, 3);
+    conf->allow_gap = !one_in(5);
+    conf->offsite_at_ms = (int64_t)((one_in(2) ? 2 : 4) * HOUR);
+    conf->offsite_full_every_ms = (int64_t)(draw(4, 10) * DAY);
+    tell("repo2 keeps %d fulls; allow_gap %d", (int)world.offsite.file.full, conf->allow_gap);
+}
+
 void people_set_up(void)
 {
-    if (one_in(4)) {
+    if (!site.has_offsite && one_in(4)) {
         choose_user_command();
         return;
     }
@@ -96,8 +109,12 @@ void people_set_up(void)
         .fast = true,
         .allow_gap = true,
     };
-    choose_retention();
     repository->segment_bytes = SEGMENT_BYTES;
+    if (site.has_offsite) {
+        choose_offsite();
+        return;
+    }
+    choose_retention();
     repository->total_bytes = one_in(4) ? draw(4 * FULL_BYTES, 6 * FULL_BYTES) : 500 * FULL_BYTES;
     if (repository->never_expires) {
         world.cron = "expire";

@@ -4,6 +4,7 @@
  */
 #include "tests/years/archive_daemon.h"
 #include "tests/years/check_archive.h"
+#include "tests/years/offsite.h"
 
 #define LOOK_MS  500
 #define QUICK_MS (40 * SECOND) /* After a change the looks stay quick for this long. */
@@ -80,6 +81,7 @@ static void look(void)
         }
     }
     check_debts();
+    check_offsite_wal();
     look_ms = u64_min(look_ms, choose_next_look_ms());
 }
 

@@ -76,6 +76,7 @@ struct world {
     struct truth truth;
     struct fake_cluster cluster;
     struct fake_repository repository;
+    struct fake_repository offsite; /* repo2, in the years of offsite.h. */
 };
 
 extern struct world world;
@@ -152,7 +153,7 @@ uint64_t last_slot_wall_ms(uint64_t wall_ms);
 
 /* --- events.c --- */
 
-void events_live_year(void);
+void events_live_year(uint64_t seed);
 /* It is away for up to an hour. */
 void events_lose_share(void);
 /* Sometimes brings the next event forward, so that it meets a task of this length. */

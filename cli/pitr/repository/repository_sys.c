@@ -224,7 +224,8 @@ static bool find_other_owner(const struct repository *repository, struct backups
     struct text output;
     struct err unknown;
 
-    if (share_find(repository, &share, &unknown) != STATUS_OK || !share.is_mounted) {
+    if (repository->backup.other_repo != 0 ||
+        share_find(repository, &share, &unknown) != STATUS_OK || !share.is_mounted) {
         return false;
     }
     text_init(&output, bytes, sizeof bytes);
@@ -281,6 +282,9 @@ enum status repository_read(
     char *json = NULL;
     enum status status;
 
+    if (repository_check_named(repository, err) != STATUS_OK) {
+        return err->status;
+    }
     backups_call_info(&call, &repository->backup);
     status = repository_run(repository, &call, &json, err);
     if (status == STATUS_OK) {
@@ -453,19 +457,35 @@ enum status repository_check_options(const struct repository *repository, struct
     return STATUS_OK;
 }
 
+enum status repository_check_named(const struct repository *repository, struct err *err)
+{
+    const unsigned number = repository->backup.other_repo;
+    struct backups_call call;
+    enum status status;
+
+    if (number == 0) {
+        return STATUS_OK;
+    }
+    backups_call_has_repository(&call, &repository->backup, number);
+    status = repository_run(repository, &call, NULL, err);
+    if (status == STATUS_REFUSED) {
+        err_add_context(
+            err, "pgbackrest.conf on this machine does not define a usable repo%u", number);
+    }
+    return status;
+}
+
 void repository_tell_of_others(const struct repository *repository)
 {
     for (unsigned number = 2; number <= BACKUPS_REPOSITORIES; number++) {
-        struct backups_call call;
+        const struct repository other = {
+            repos_conf(&repository->backup, number), repository->environment};
         struct err absent;
 
-        backups_call_has_repository(&call, &repository->backup, number);
-        if (repository_run(repository, &call, NULL, &absent) == STATUS_OK) {
+        if (other.backup.only_archives && repository_check_named(&other, &absent) == STATUS_OK) {
             (void)printf(
-                "The daemon makes no backup in repo%u, and lets nothing expire there. Keep a timer "
-                "on each node that runs `" CTL_NAME
-                " pgbackrest --repo=%u --expire-auto --type=full backup`; it succeeds on the "
-                "primary.\n",
+                "repo%u of pgbackrest.conf receives all WAL. To take backups there too, run "
+                "`" CTL_NAME " backup enable repo%u` on the primary.\n",
                 number, number);
         }
     }

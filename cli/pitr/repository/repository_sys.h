@@ -53,6 +53,9 @@ bool repository_ignores_passphrase(const struct repository *repository);
 MUST_CHECK enum status repository_check_options(
     const struct repository *repository, struct err *err);
 
+/* Fails if this is a further repository, and pgbackrest.conf does not have it. */
+MUST_CHECK enum status repository_check_named(const struct repository *repository, struct err *err);
+
 /* Prints what the user must do for each repository beside repo1. */
 void repository_tell_of_others(const struct repository *repository);
 

@@ -123,19 +123,22 @@ static enum status make_data(const char *bin_dir, const char *data, struct err *
     return errors.length == 0 ? err->status : ERR(err, IO, "%s", errors.data);
 }
 
+/* Without `dir` it is no mark, but the stanza itself. */
 static enum status create_stanza(
     const struct share_mark *mark, const char *scratch, struct err *err)
 {
     const char *data = mark->data_dir != NULL ? mark->data_dir : DIRS_PATH("%s/data", scratch);
-    const struct conf_backup place = {
-        .stanza = mark->repository->backup.stanza,
-        .directory = DIRS_PATH("%s/%s", mark->dir, mark->name),
-    };
+    struct conf_backup place = {.stanza = mark->repository->backup.stanza};
     struct backups_call call;
 
+    if (mark->dir == NULL) {
+        backups_call_further_stanza(&call, &mark->repository->backup, data, scratch);
+        return repository_run(mark->repository, &call, NULL, err);
+    }
     if (mark->data_dir == NULL && make_data(mark->bin_dir, data, err) != STATUS_OK) {
         return err->status;
     }
+    place.directory = DIRS_PATH("%s/%s", mark->dir, mark->name);
     backups_call_mark(&call, &place, data, scratch);
     return repository_run(mark->repository, &call, NULL, err);
 }
@@ -167,4 +170,11 @@ static enum status write_stanza(const void *mark, struct err *err)
 enum status share_write_stanza(const struct share_mark *mark, struct err *err)
 {
     return repository_do(mark->repository, write_stanza, mark, err);
+}
+
+enum status share_create_stanza(
+    const struct repository *repository, const char *data_dir, struct err *err)
+{
+    return share_write_stanza(
+        &(struct share_mark){.repository = repository, .data_dir = data_dir}, err);
 }

@@ -31,4 +31,8 @@ struct share_mark {
 MUST_CHECK enum status share_write_file(const struct share_mark *mark, struct err *err);
 MUST_CHECK enum status share_write_stanza(const struct share_mark *mark, struct err *err);
 
+/* Creates the stanza in a further repository, and touches no other. */
+MUST_CHECK enum status share_create_stanza(
+    const struct repository *repository, const char *data_dir, struct err *err);
+
 #endif

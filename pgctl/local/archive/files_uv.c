@@ -63,7 +63,10 @@ static enum status find_backlog(struct job *job, struct work_args *args, struct 
     if (status == STATUS_OK) {
         status = files_read_history(&job->files, task->timeline, &job->text, err);
     }
-    if (status != STATUS_OK || !history_next_file(job->text, args->shape.segment_bytes, &file)) {
+    if (status == STATUS_OK && task->with_own) {
+        file = archive_next_file(job->text, task->timeline, args->shape.segment_bytes, file);
+    } else if (
+        status != STATUS_OK || !history_next_file(job->text, args->shape.segment_bytes, &file)) {
         return status;
     }
     wal_file_print(file.timeline, file.lsn, args->shape, name);

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "backup/pgbackrest/call.h"
+#include "backup/pgbackrest/output.h"
 #include "backup/pgbackrest/shell.h"
 #include "base/name.h"
 #include "base/notify_sys.h"
@@ -13,6 +15,7 @@
 #include "pgctl/local/archive/tasks_uv.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 
 #define UNIT (PRODUCT_NAME ".service")
@@ -65,7 +68,8 @@ void archive_run_push(struct archive_work *work)
         notify_extend_watchdog(work->task.limit_ms);
     }
     if (work->task.is_own_command) {
-        backup_print_wal_command(&local->dynamic.backup, local->files.data_dir, BACKUP_PUSH, own);
+        backup_print_push_command(
+            &local->dynamic.backup, local->files.data_dir, local->conf_files->locks_wal, own);
         command = own;
     }
     if (work->task.push == ARCHIVE_PUSH_MARKED) {
@@ -80,6 +84,87 @@ void archive_run_push(struct archive_work *work)
     if (work->task.push == ARCHIVE_PUSH_ALONE) {
         archive_forbid_async(&spec);
     }
+    start(work, &spec, &events);
+}
+
+/* --- ARCHIVE_RELAY --- */
+
+#define EXIT_LOCKED 199 /* pgBackRest has no such status. */
+#define CALL_DEPTH  4
+
+/* The arguments are the file, the processes of a call, and the program. That call is killed only
+ * while we wait for its lock, so the archiver's next one comes after us. */
+static const char relay_script[] =
+    "cd \"$PGDATA\" && exec 9<\"pg_wal/$1\" || exit;"
+    " if ! flock -n 9; then"
+    " [ -z \"$2\" ] || (sleep 1; kill -KILL $2) >/dev/null 2>&1 9<&- &"
+    " flock -E 199 -w 10 9 || exit; fi;"
+    " shift 2; exec \"$@\"";
+
+static void on_relayed(void *owner, const struct run_result *run)
+{
+    struct archive_work *work = owner;
+    struct local *local = work->local;
+    char why[PG_TEXT_SIZE];
+
+    if (run->timed_out || run->killed) {
+        end_with(work, run);
+    } else if (run->exit_code == EXIT_LOCKED) {
+        archive_end_work(work, &(struct archive_result){.outcome = ARCHIVE_NEEDLESS});
+    } else if (backups_find_refusal(
+                   run->exit_code, run->errors, work->task.repository, why, sizeof why)) {
+        archive_fail_work(work, why);
+    } else {
+        archive_end_work(work, &(struct archive_result){.outcome = ARCHIVE_DONE});
+    }
+    local_unhold(local);
+}
+
+static void add_call(const struct local *local, uint64_t call_id, struct text *out)
+{
+    const pid_t archiver = call_id == 0 ? 0 : children_find(local, "archiver", NULL);
+    pid_t pid = archiver == 0 ? 0 : proc_first_child(archiver);
+
+    if ((uint64_t)pid != call_id) {
+        return;
+    }
+    for (int depth = 0; depth < CALL_DEPTH && pid != 0; depth++) {
+        text_addf(out, " %ld", (long)pid);
+        pid = proc_first_child(pid);
+    }
+}
+
+void archive_run_relay(struct archive_work *work)
+{
+    static const struct run_events events = {.done = on_relayed};
+    struct local *local = work->local;
+    const struct conf_backup conf = repos_conf(&local->dynamic.backup, work->task.repository);
+    const char *argv[BACKUPS_CALL_WORDS_MAX + 1];
+    char pids[CALL_DEPTH * sizeof " 4294967295"];
+    struct backups_call call;
+    struct run_spec spec;
+    struct text text;
+
+    if (conf.stanza == NULL) {
+        archive_fail_work(work, "backups are off");
+        return;
+    }
+    text_init(&text, pids, sizeof pids);
+    add_call(local, work->task.ends_call, &text);
+    backups_call_push(&call, &conf, local->files.data_dir, work->task.name);
+    backups_call_list(&call, argv);
+    local_script_spec(local, &spec);
+    run_spec_env(&spec, "PGDATA=%s", local->files.data_dir);
+    run_spec_arg(&spec, "/bin/sh");
+    run_spec_arg(&spec, "-c");
+    run_spec_arg(&spec, "%s", relay_script);
+    run_spec_arg(&spec, "sh");
+    run_spec_arg(&spec, "%s", work->task.name);
+    run_spec_arg(&spec, "%s", pids);
+    for (uint32_t i = 0; i < call.count; i++) {
+        run_spec_arg(&spec, "%s", argv[i]);
+    }
+    spec.overflow |= call.overflow;
     start(work, &spec, &events);
 }
 

@@ -43,6 +43,7 @@ static archive_run *const runs[] = {
     [ARCHIVE_REMOVE_OLDEST] = archive_run_give_up,
     [ARCHIVE_MOVE_SLOT] = archive_run_move_slot,
     [ARCHIVE_PUSH] = archive_run_push,
+    [ARCHIVE_RELAY] = archive_run_relay,
     [ARCHIVE_COMPARE] = archive_run_compare,
     [ARCHIVE_ASK_RETURN] = archive_run_ask_return,
 };
@@ -103,6 +104,7 @@ static struct archive_facts find_facts(const struct local *local)
         .has_settled_files = has_settled_files(local),
 
         .keep_bytes = (uint64_t)pgparams_wal_keep_bytes(local->conf_files->dynamic_parameters),
+        .repositories = local->archiving->repositories,
         .has_auto_backup = dynamic->backup.stanza != NULL,
         .are_backups_off = dynamic->backup.stanza == NULL &&
                            tree_get(dynamic->root, BACKUP_SECTION ".stanza") == NULL,
@@ -162,7 +164,11 @@ static void tell(struct local *local, const struct archive_topic *topic)
         return;
     }
     for (uint32_t i = 0; i < topic->count; i++) {
-        findings_add(&found, topic->findings[i].code, topic->findings[i].argument);
+        struct finding finding;
+
+        finding_make(&finding, topic->findings[i].code, topic->findings[i].argument);
+        repos_name_in(&finding, topic->findings[i].repositories, 0);
+        findings_put(&found, &finding);
     }
     (void)problem_tell(local, topic->topic, &found);
 }
@@ -368,6 +374,19 @@ bool archive_is_draining(const struct local *local)
 const char *archive_find_gap(const struct local *local)
 {
     return archive_gap(&local->archiving->core);
+}
+
+uint32_t archive_find_gap_spares(const struct local *local)
+{
+    return archive_gap_spares(&local->archiving->core);
+}
+
+void archive_set_repositories(struct local *local, uint32_t several)
+{
+    local->archiving->repositories = several;
+    if (local->conf_files->locks_wal != (several != 0)) {
+        archive_set_lock(local, several != 0);
+    }
 }
 
 void archive_lend_topic(struct local *local, bool is_lent)

@@ -28,6 +28,10 @@ void archive_on_pause(struct local *local, local_step *next, local_step *refill)
 bool archive_is_draining(const struct local *local);
 /* See archive_gap(). */
 const char *archive_find_gap(const struct local *local);
+uint32_t archive_find_gap_spares(const struct local *local);
+
+/* Takes the result of repositories_several(). */
+void archive_set_repositories(struct local *local, uint32_t several);
 
 /* The findings about restore_command have the same topic. While one of them stands, it hides those
  * of the core. */

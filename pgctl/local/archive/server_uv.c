@@ -6,6 +6,7 @@
 
 #include "backup/pgbackrest/shell.h"
 #include "base/bytes.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "pgctl/local/archive/tasks_uv.h"
 #include "pgctl/local/core/job_uv.h"
@@ -157,18 +158,18 @@ static struct pg_position file_of(
     return file;
 }
 
+static bool is_own(const struct local *local, bool locks, const char *command)
+{
+    return backup_is_push_command(&local->dynamic.backup, local->files.data_dir, locks, command);
+}
+
 static enum archive_command classify(const struct local *local, const char *command)
 {
-    char own[BACKUP_COMMAND_SIZE];
-
     if (command[0] == '\0') {
         return ARCHIVE_COMMAND_EMPTY;
     }
-    if (local->dynamic.backup.stanza == NULL) {
-        return ARCHIVE_COMMAND_USERS;
-    }
-    backup_print_wal_command(&local->dynamic.backup, local->files.data_dir, BACKUP_PUSH, own);
-    return text_equal(command, own) ? ARCHIVE_COMMAND_OWN : ARCHIVE_COMMAND_USERS;
+    return is_own(local, false, command) || is_own(local, true, command) ? ARCHIVE_COMMAND_OWN
+                                                                         : ARCHIVE_COMMAND_USERS;
 }
 
 static void read_thorough(
@@ -201,6 +202,7 @@ static void take_archiver(struct archive_work *work, const struct sql_result *an
                      .is_standby = is_true(answer, COLUMN_IS_STANDBY),
                      .has_library = text_of(answer, COLUMN_LIBRARY)[0] != '\0',
                      .command = classify(local, command),
+                     .locks = is_own(local, true, command),
                      .command_hash = (uint32_t)hash64(0, command, strlen(command)),
                      .keep_bytes = number_of(answer, COLUMN_KEEP_BYTES),
                      .waiting_count = number_of(answer, COLUMN_WAITING_COUNT),
@@ -299,5 +301,25 @@ void archive_run_keep(struct archive_work *work)
         archive_end_work(work, &(struct archive_result){.outcome = ARCHIVE_DONE});
     } else {
         local_write_files(local, after_keep_files);
+    }
+}
+
+/* --- The lock of ARCHIVE_RELAY --- */
+
+static void after_lock_files(struct local *local, struct job *job)
+{
+    if (job->status == STATUS_OK) {
+        local_signal_reload(local);
+    } else {
+        log_warning("could not change archive_command: %s", job->err.text);
+    }
+}
+
+void archive_set_lock(struct local *local, bool locks)
+{
+    local->conf_files->locks_wal = locks;
+    if (local->status.server_pid != 0 && local->facts.data == PG_DATA_VALID && !local->closing &&
+        !watch_is_recovered_by_hand(local)) {
+        local_write_files(local, after_lock_files);
     }
 }

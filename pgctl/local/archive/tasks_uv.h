@@ -21,6 +21,7 @@ struct archiving {
     struct archive core;
     struct archive_work works[ARCHIVE_LANES];
     char command[RUN_STRINGS_SIZE]; /* The last archive_command that was not empty. */
+    uint32_t repositories;
     bool awaits_stanza;
     bool is_topic_lent;
     local_step *next; /* The action that waits for a verdict goes on with one of these. */
@@ -47,6 +48,8 @@ archive_run archive_run_ask;
 archive_run archive_run_switch;
 archive_run archive_run_pause; /* PAUSE_ARCHIVER and RESUME_ARCHIVER */
 archive_run archive_run_keep;
+/* Gives archive_command the form with the lock, or the plain one. */
+void archive_set_lock(struct local *local, bool locks);
 
 /* --- files_uv.c --- */
 
@@ -62,6 +65,7 @@ archive_run archive_run_move_slot;
 /* --- programs_uv.c --- */
 
 archive_run archive_run_push;
+archive_run archive_run_relay;
 archive_run archive_run_compare;
 archive_run archive_run_ask_return;
 

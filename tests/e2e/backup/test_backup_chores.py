@@ -11,7 +11,6 @@ import time
 
 import pytest
 
-from auto_backup_helpers import kept
 from damage_helpers import back_up_fully, fulls, hurried
 from lab import ROOT, Lab
 from windows import commit, look, promise, restore, wait_for_calm, wait_for_windows, warnings
@@ -97,21 +96,6 @@ def test_a_full_backup_is_made_although_cron_has_served_its_slot(lab):
     lab.patch_config({"pause": None})
     lab.wait_for(lambda: fulls(lab)[-1] != last, "the full backup")
     lab.patch_config({"auto_backup": {"full_every": None}})
-
-
-def test_a_second_repository_is_named_with_advice_that_works(lab):
-    second = lab.nodes["n1"].home / "second"
-    assert not finding(lab, "backup_other_repository")
-    with kept(options(lab)) as file:
-        file.write_text(f"{file.read_text()}repo2-path={second}\nrepo2-retention-full=1\n"
-                        "repo2-bundle=y\nstart-fast=y\n")
-        run_when_unlocked(lab, "pgbackrest", "stanza-create")
-        look(lab)
-        for _ in range(2):
-            run_when_unlocked(lab, *remedy(lab, "backup_other_repository"))
-        assert len(list(second.glob("backup/demo/*F"))) == 1
-    look(lab)
-    lab.wait_for(lambda: not finding(lab, "backup_other_repository"), "the end of the note")
 
 
 def test_verify_names_a_backup_whose_folder_is_gone(lab):

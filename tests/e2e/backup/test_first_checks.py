@@ -87,4 +87,4 @@ def test_backup_enable_names_a_share_without_links_and_a_second_repository(machi
     assert "put repo1-type=cifs" in run(machine, 1, *ENABLE, linkless)
     configure(machine, f"repo2-path={make_share(machine, 'other')}")
     said = run(machine, 0, *ENABLE)
-    assert "--repo=2 --expire-auto" in said and "repo3" not in said
+    assert "backup enable repo2" in said and "repo3" not in said

@@ -54,10 +54,11 @@ class QuickStartLab(Lab):
         for node in self.nodes.values():
             assert (node.data / "PG_VERSION").read_text().strip() == major
 
-    def set_up_from_backup(self) -> None:
+    def set_up_from_backup(self, source: str = shipped.BACKUP, *options: str) -> None:
         """Makes the cluster anew after all its machines have burnt."""
         command = shipped.setup_command()
-        command[command.index("--backup")] = "--from-backup"
+        at = command.index("--backup")
+        command[at:at + 2] = ["--from-backup", source, *options]
         setup = self._invite_all([*command, "--lost", "--force"])
         self.start()
         finish(setup)

@@ -23,7 +23,7 @@ WELL = {
     "patroni_replica": 1, "patroni_postgres_streaming": 1, "patroni_xlog_replayed_location": 9e9,
     "n1 patroni_primary": 1, "n1 pgbaton_lease": 1, "n1 patroni_xlog_location": 9e9,
     "n1 patroni_replica": 0, "n1 patroni_postgres_streaming": 0, "n1 pgbaton_guard_rings": 3,
-    "n1 patroni_xlog_replayed_location": 0,
+    "n1 patroni_xlog_replayed_location": 0, "pgbaton_repository_up": 1,
 }
 OVERDUE = "RestoreTestIsOverdue"  # It needs weeks, and so has its own test.
 GONE = "_"
@@ -67,6 +67,8 @@ CASES = [
     ({"finding backup_test_failed warning": 1}, 16, ["BackupNeedsAttention"]),
     ({"finding backup_test_refused": 1}, 16, []),
     ({"finding backup_test_overdue warning": 1}, 16, ["RestoreTestsAreRefused"]),
+    ({"pgbaton_repository_up": 0}, 26, ["BackupRepositoryIsUnreachable"]),
+    ({"pgbaton_repository_up": 0}, 20, []),
     ({"pgbaton_backup_windows": 2}, 66, ["RestoresHaveANewGap"]),
     ({"pgbaton_backup_windows": 2}, 80, []),
     ({"pgbaton_backup_windows": 1}, 66, []),

@@ -239,14 +239,52 @@ static void fetch_segment(struct backup_task *task)
 {
     static const struct run_events events = {.done = on_fetched};
     const struct local *local = task->local;
+    const struct conf_backup conf = repos_conf(&local->dynamic.backup, task->part);
     char path[sizeof task->dir + sizeof task->segment];
     struct backups_call call;
     struct text text;
 
     text_init(&text, path, sizeof path);
     text_addf(&text, "%s/%s", task->dir, task->segment);
-    backups_call_get_wal(&call, &local->dynamic.backup, local->files.data_dir, task->segment, path);
-    backups_call_add(&call, "--repo=1");
+    backups_call_get_wal(&call, &conf, local->files.data_dir, task->segment, path);
+    task->run = start_call(task, &call, &events);
+}
+
+/* --- A call that hides repositories has the same first and last step. --- */
+
+static void on_hidden_done(void *owner, const struct run_result *result)
+{
+    take_result(owner, result);
+    remove_directory(owner);
+}
+
+static void call_hidden(struct backup_task *task)
+{
+    static const struct run_events events = {.line = on_line, .done = on_hidden_done};
+
+    backups_call_hide(&task->call, task->hides, task->dir);
+    task->run = start_call(task, &task->call, &events);
+}
+
+static void on_stand_ins(void *owner, const struct run_result *result)
+{
+    struct backup_task *task = owner;
+
+    take_result(task, result);
+    if (!run_succeeded(result) || task->is_killed) {
+        remove_directory(task);
+    } else {
+        call_hidden(task);
+    }
+}
+
+static void make_stand_ins(struct backup_task *task)
+{
+    static const struct run_events events = {.done = on_stand_ins};
+    const struct local *local = task->local;
+    struct backups_call call;
+
+    backups_call_stand_ins(&call, local->dynamic.backup.stanza, local->files.data_dir, task->dir);
     task->run = start_call(task, &call, &events);
 }
 
@@ -269,17 +307,20 @@ static void on_directory(void *owner, const struct run_result *result)
     task->dir[strlen(task->dir) - 1] = '\0';
     if (task->is_killed) {
         remove_directory(task);
-    } else {
+    } else if (task->kind == SCHEDULE_COMMIT) {
         fetch_segment(task);
+    } else if (task->kind == SCHEDULE_UPGRADE) {
+        make_stand_ins(task);
+    } else {
+        call_hidden(task);
     }
 }
 
-static void find_commit(struct backup_task *task, const char *segment)
+static void make_directory(struct backup_task *task)
 {
     static const struct run_events events = {.done = on_directory};
     struct backups_call call;
 
-    memcpy(task->segment, segment, sizeof task->segment);
     backups_call_init(&call, "mktemp -d");
     (void)start_call(task, &call, &events);
 }
@@ -287,7 +328,7 @@ static void find_commit(struct backup_task *task, const char *segment)
 /* --- The interface --- */
 
 struct backup_task *backup_task_start(
-    struct local *local, const struct schedule_update *update,
+    struct local *local, uint32_t part, const struct schedule_update *update,
     const struct backup_task_events *events)
 {
     static const struct run_events of_call = {
@@ -296,13 +337,19 @@ struct backup_task *backup_task_start(
 
     ASSERT(task != NULL);
     task->local = local;
+    task->part = part;
     task->kind = update->task;
     task->events = events;
     task->limit_ms = update->limit_ms;
     task->limits_standstill = update->limits_standstill;
     local_hold(local);
     if (task->kind == SCHEDULE_COMMIT) {
-        find_commit(task, update->segment);
+        memcpy(task->segment, update->segment, sizeof task->segment);
+        make_directory(task);
+    } else if (update->hides != 0) {
+        task->call = update->call;
+        task->hides = update->hides;
+        make_directory(task);
     } else {
         task->run = start_call(task, &update->call, &of_call);
     }

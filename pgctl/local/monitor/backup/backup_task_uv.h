@@ -19,6 +19,7 @@ struct backup_task_events {
 
 struct backup_task {
     struct local *local;
+    uint32_t part; /* See backup/schedule/repositories.h. */
     enum schedule_task kind;
     bool is_killed;
     char *output;
@@ -33,14 +34,16 @@ struct backup_task {
     struct schedule_result result;
     char failure[PG_TEXT_SIZE];
     char errors[1024]; /* Their beginning. */
-    /* For SCHEDULE_COMMIT: */
+    /* For SCHEDULE_COMMIT, and for a call that hides repositories: */
+    struct backups_call call;
+    uint32_t hides;
     char segment[BACKUPS_SEGMENT_SIZE];
     char dir[FILES_PATH_SIZE];
     struct backups_piece line;
 };
 
 struct backup_task *backup_task_start(
-    struct local *local, const struct schedule_update *update,
+    struct local *local, uint32_t part, const struct schedule_update *update,
     const struct backup_task_events *events);
 
 void backup_task_kill(struct backup_task *task);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/schedule/state.h"
+#include "backup/schedule/repositories.h"
 #include "base/act.h"
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -24,9 +24,7 @@
 #define ASK_MS    10000
 #define NOTICE_MS 15000 /* Beyond its delay, on_event needs this long to hear of a warning. */
 
-struct backup {
-    uint32_t cluster;
-    uint64_t processors;
+struct backup_part {
     struct backup_task *task;
     struct backup_task *verifier;
 
@@ -34,17 +32,30 @@ struct backup {
     struct backups_item *items;
     uint32_t history_count;
     char *histories[SURVEY_ANSWERS_MAX];
+};
+
+struct backup {
+    uint32_t cluster;
+    uint64_t processors;
+    struct backup_part parts[REPOSITORIES_PARTS];
 
     uint64_t asked_ms;
     uint32_t timeline; /* Of the last question. */
     char *history;     /* NULL: it has no answer yet. */
     struct schedule_answer answer;
 
-    struct schedule schedule;
+    struct repositories repositories;
 };
 LOCAL_STATE(backup);
 
-static void step(struct local *local, struct schedule_event event);
+static void step_part(struct local *local, uint32_t number, struct schedule_event event);
+
+static void step(struct local *local, struct schedule_event event)
+{
+    for (uint32_t number = 0; number < REPOSITORIES_PARTS; number++) {
+        step_part(local, number, event);
+    }
+}
 
 static struct schedule_facts collect_facts(const struct local *local)
 {
@@ -68,6 +79,7 @@ static struct schedule_facts collect_facts(const struct local *local)
         .written_lsn = local->facts.position.lsn,
         .unarchived = local->facts.unarchived,
         .gap = archive_find_gap(local),
+        .gap_spares = archive_find_gap_spares(local),
         .met_file_copy = file_copy_met_backup(local),
         .answer = backup->history == NULL ? NULL : &backup->answer,
     };
@@ -165,10 +177,10 @@ static void ask_server(struct local *local)
 
 /* --- The tasks --- */
 
-static void free_histories(struct backup *backup)
+static void free_histories(struct backup_part *part)
 {
-    while (backup->history_count > 0) {
-        free(backup->histories[--backup->history_count]);
+    while (part->history_count > 0) {
+        free(part->histories[--part->history_count]);
     }
 }
 
@@ -177,7 +189,7 @@ static void on_printed(struct backup_task *task, const char *bytes, size_t count
     const struct schedule_event event = {
         .kind = SCHEDULE_PRINTED, .task = task->kind, .bytes = bytes, .count = count};
 
-    step(task->local, event);
+    step_part(task->local, task->part, event);
 }
 
 static void on_ended(struct backup_task *task, const struct schedule_result *result)
@@ -186,44 +198,48 @@ static void on_ended(struct backup_task *task, const struct schedule_result *res
         .kind = SCHEDULE_ENDED, .task = task->kind, .result = result};
     struct local *local = task->local;
     struct backup *backup = local->backup;
+    struct backup_part *part = &backup->parts[task->part];
 
-    if (task == backup->verifier) {
-        backup->verifier = NULL;
+    if (task == part->verifier) {
+        part->verifier = NULL;
     } else {
-        backup->task = NULL;
+        part->task = NULL;
     }
     if (task->kind == SCHEDULE_BACKUP) {
         file_copy_end_backup(local, result->failure[0] == '\0' && !task->is_killed);
     }
     if (task->kind == SCHEDULE_HISTORY) {
-        ASSERT(backup->history_count < SURVEY_ANSWERS_MAX);
-        backup->histories[backup->history_count++] = task->output;
+        ASSERT(part->history_count < SURVEY_ANSWERS_MAX);
+        part->histories[part->history_count++] = task->output;
         task->output = NULL;
     }
-    step(local, event);
-    if (task->kind == SCHEDULE_INFO && schedule_items(&backup->schedule) == task->backups.items) {
-        free(backup->items);
-        backup->items = task->backups.items;
+    step_part(local, task->part, event);
+    if (task->kind == SCHEDULE_INFO &&
+        schedule_items(repositories_schedule(&backup->repositories, task->part)) ==
+            task->backups.items) {
+        free(part->items);
+        part->items = task->backups.items;
         task->backups.items = NULL;
     }
 }
 
-static void start_task(struct local *local, const struct schedule_update *update)
+static void start_task(struct local *local, uint32_t number, const struct schedule_update *update)
 {
     static const struct backup_task_events events = {.printed = on_printed, .ended = on_ended};
     struct backup *backup = local->backup;
+    struct backup_part *part = &backup->parts[number];
 
     if (update->task == SCHEDULE_INFO) { /* It comes before each survey and each backup. */
-        free_histories(backup);
+        free_histories(part);
         backup->processors = size_own().processors;
     }
     if (update->task == SCHEDULE_BACKUP) {
         file_copy_begin_backup(local);
     }
     if (update->task == SCHEDULE_VERIFY) {
-        backup->verifier = backup_task_start(local, update, &events);
+        part->verifier = backup_task_start(local, number, update, &events);
     } else {
-        backup->task = backup_task_start(local, update, &events);
+        part->task = backup_task_start(local, number, update, &events);
     }
 }
 
@@ -239,27 +255,29 @@ static void tell(const struct schedule_message *message)
     }
 }
 
-static void step(struct local *local, struct schedule_event event)
+static void step_part(struct local *local, uint32_t number, struct schedule_event event)
 {
     const struct schedule_facts facts = collect_facts(local);
     struct backup *backup = local->backup;
+    const struct backup_part *part = &backup->parts[number];
     struct schedule_update update;
 
-    schedule_step(&backup->schedule, &facts, &event, &update);
+    repositories_step(&backup->repositories, number, &facts, &event, &update);
+    archive_set_repositories(local, repositories_several(&backup->repositories));
     for (uint32_t i = 0; i < update.message_count; i++) {
         tell(&update.messages[i]);
     }
-    if (update.kills && backup->task != NULL) {
-        backup_task_kill(backup->task);
+    if (update.kills && part->task != NULL) {
+        backup_task_kill(part->task);
     }
-    if (update.kills && backup->verifier != NULL) {
-        backup_task_kill(backup->verifier);
+    if (update.kills && part->verifier != NULL) {
+        backup_task_kill(part->verifier);
     }
     if (update.has_written) {
         archive_on_repaired(local);
     }
     if (update.task != SCHEDULE_NOTHING && !local->closing) {
-        start_task(local, &update);
+        start_task(local, number, &update);
     }
 }
 
@@ -270,7 +288,7 @@ static void report(struct local *local)
     const struct schedule_facts facts = collect_facts(local);
     struct findings found = {0};
 
-    schedule_report(&local->backup->schedule, &facts, &local->facts.backups, &found);
+    repositories_report(&local->backup->repositories, &facts, &local->facts.backups, &found);
     (void)problem_tell(local, TOPIC_BACKUP, &found);
 }
 
@@ -293,7 +311,8 @@ void backup_watch(struct local *local)
 bool backup_is_beginning(const struct local *local)
 {
     return local->dynamic.backup.stanza != NULL && !local->dynamic.pause &&
-           schedule_is_beginning(&local->backup->schedule) && !local->backup->answer.archiver_lags;
+           schedule_is_beginning(repositories_schedule(&local->backup->repositories, 1)) &&
+           !local->backup->answer.archiver_lags;
 }
 
 void local_set_cluster(struct local *local, uint32_t cluster)
@@ -317,7 +336,9 @@ void backup_forget(struct local *local)
 
 void backup_free(struct local *local)
 {
-    free_histories(local->backup);
-    free(local->backup->items);
+    for (uint32_t number = 0; number < REPOSITORIES_PARTS; number++) {
+        free_histories(&local->backup->parts[number]);
+        free(local->backup->parts[number].items);
+    }
     free(local->backup->history);
 }

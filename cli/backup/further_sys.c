@@ -1,0 +1,62 @@
+/*
+ * `backup enable repo2`: backups in the further repositories of pgbackrest.conf.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/name.h"
+#include "cli/backup/job.h"
+#include "cli/kit/cluster.h"
+#include "cli/pitr/repository/share_sys.h"
+
+#define EVERY "24h"
+
+enum status backup_prepare_further(const struct backup_job *job, struct err *err)
+{
+    const struct conf_backup *backup = &job->repository.backup;
+    const uint64_t system_id =
+        (uint64_t)strtoll(query_value(job->answer, 0, COLUMN_SYSTEM_ID), NULL, 10);
+    enum backups_owner owner;
+    struct backups found;
+
+    if (cluster_check_free(job->config, NULL, err) != STATUS_OK ||
+        repository_read(&job->repository, &found, err) != STATUS_OK) {
+        return err->status;
+    }
+    owner = backups_owner(&found, backup, system_id);
+    backups_free(&found);
+    if (owner == BACKUPS_FOREIGN) {
+        return ERR(
+            err, REFUSED,
+            "the stanza %s in repo%u belongs to another database; set another repo%u-path in "
+            "pgbackrest.conf",
+            backup->stanza, (unsigned)backup->other_repo, (unsigned)backup->other_repo);
+    }
+    if (owner == BACKUPS_NOBODYS &&
+        share_create_stanza(&job->repository, job->server.data_dir, err) != STATUS_OK) {
+        err_add_context(err, "could not create the stanza in repo%u", (unsigned)backup->other_repo);
+        return err->status;
+    }
+    return STATUS_OK;
+}
+
+int backup_schedule_further(const struct backup_job *job)
+{
+    const unsigned number = job->repository.backup.other_repo;
+    struct ctl *ctl = job->ctl;
+    struct node *body = tree_map(&ctl->tree);
+    struct err err;
+
+    tree_put_path(
+        &ctl->tree, body, BACKUP_SECTION ".offsite_every", tree_string(&ctl->tree, EVERY));
+    if (job->repository.backup.only_archives &&
+        cluster_patch(ctl, body, NULL, NULL, &err) != STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    (void)printf(
+        "The primary now takes backups in repo%u, as auto_backup.offsite_every says. They expire "
+        "only if pgbackrest.conf has repo%u-retention-full. `" CTL_NAME
+        " list` warns if another node lacks this repository.\n",
+        number, number);
+    return CTL_OK;
+}
