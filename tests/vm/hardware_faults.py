@@ -1,6 +1,6 @@
 """The faults that only a whole machine has, in a cluster of the quick start: `make machines`.
 
-docs/dev/machines.md says what it does. Each test hits the primary of the moment.
+docs/dev/lab.md says what it does. Each test hits the primary of the moment.
 """
 
 import contextlib

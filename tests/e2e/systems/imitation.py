@@ -1,4 +1,4 @@
-"""Three servers of a system that we imitate; see `make e2e-systems` and docs/dev/systems.md.
+"""Three servers of a system that we imitate; see `make e2e-systems` and docs/dev/lab.md.
 
 SYSTEM chooses the systems. PACKAGE names packages that are built already, an rpm, a deb or both.
 """
