@@ -63,8 +63,7 @@ def make_template(root: pathlib.Path) -> pathlib.Path:
         server.sql("CREATE TABLE orders (at timestamptz); GRANT INSERT ON orders TO app")
         server.sql("SELECT pg_switch_wal()")  # A replica fetches the last segment from its start.
     finally:
-        server.process.send_signal(signal.SIGINT)
-        server.wait_until_gone()
+        stop(server)
     tls = systems.make_certificate(types.SimpleNamespace(name="plain", dir=root))
     settings = {**tls, "synchronous_standby_names": "ANY 1 (standby)", "log_timezone": "UTC"}
     with (server.directory / "postgresql.conf").open("a") as file:
@@ -136,9 +135,9 @@ def change(servers: list[Any], sessions: list[Any], fault: str) -> float:
     """Returns when the old primary was gone. `sessions` are open at the two replicas."""
     (crash if fault == "crash" else stop)(servers[0])
     gone = time.monotonic()
-    received = "SELECT pg_last_wal_receive_lsn() - '0/0'"
-    (new, at_new), (_, at_third) = sorted(
-        zip(servers[1:], sessions), key=lambda pair: -ask(pair[1], received))
+    received = [ask(session, "SELECT pg_last_wal_receive_lsn() - '0/0'") for session in sessions]
+    best = received.index(max(received))
+    new, at_new, at_third = servers[1 + best], sessions[best], sessions[1 - best]
     (new.directory / "promote").touch()
     new.process.send_signal(signal.SIGUSR1)
     while ask(at_new, "SELECT pg_is_in_recovery()"):

@@ -46,7 +46,7 @@ def first_commit(dsn: str, count: int) -> tuple[float, list[str]]:
     cursors: dict[int, Any] = {}
     steps = [0] * count
     ready: list[tuple[int, int]] = []
-    errors = []
+    errors: list[str] = []
     sockets = select.epoll()
     for socket in numbers:
         sockets.register(socket, select.EPOLLOUT)

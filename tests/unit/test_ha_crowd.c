@@ -129,7 +129,7 @@ static void test_a_restarted_daemon_and_a_failover_hold_no_balancer_off(void **s
     (void)state;
     running(HA_SYNC_QUORUM);
     switch_over_without_replicas();
-    lab_run(lab, 2 * CROWD_WAIT_MS);
+    lab_run(lab, CROWD_WAIT_MS + 500);
     lab_daemon_dies(lab, NEXT);
     lab_daemon_starts(lab, NEXT);
     lab_until(lab, next_serves, 1000);
