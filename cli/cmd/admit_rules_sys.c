@@ -7,6 +7,7 @@
 #include "cli/kit/samenet_sys.h"
 #include "cli/output/visible.h"
 #include "conf/hba.h"
+#include "conf/limits.h"
 
 #define NAME_BYTES_MAX 63
 #define LINE_SIZE      8192
@@ -216,7 +217,7 @@ enum status admit_allow(struct admit_rules *rules, struct admit_logins logins, s
     const size_t at = hba_order_find_cover(order, &entry, rules->samenet);
 
     if (!entry.is_rule) {
-        return ERR(err, FULL, "the rule would be too long; add it with " BY_HAND);
+        return ERR(err, INVALID, "the rule would be too long; add it with " BY_HAND);
     }
     if (at < order->count && rejects(&order->entries[at])) {
         note_change(rules, entry);
@@ -264,6 +265,16 @@ static enum status settle_copy(
     return put_above_reject(rules, hba_order_remove(order, own), at, err);
 }
 
+static size_t count_bytes(const struct node *lines)
+{
+    size_t count = 0;
+
+    for (const struct node *at = lines->first; at != NULL; at = at->next) {
+        count += strlen(at->text);
+    }
+    return count;
+}
+
 enum status admit_like_samenet(
     struct admit_rules *rules, const struct node *networks, struct err *err)
 {
@@ -280,9 +291,9 @@ enum status admit_like_samenet(
         }
     }
     lines = samenet_admit(tree, hba_order_write(tree, &rules->order), networks, added);
-    if (tree_full(tree)) {
+    if (tree_full(tree) || count_bytes(added) > LIMITS_CONFIG_BYTES) {
         free(bans.entries);
-        return ERR(err, FULL, "out of memory");
+        return ERR(err, FULL, "the copies do not fit into the configuration");
     }
     free(rules->order.entries);
     rules->order = hba_order_read(tree, lines);
@@ -320,12 +331,14 @@ void admit_reject(struct admit_rules *rules, struct admit_logins logins)
     hba_order_insert(order, 0, entry);
 }
 
-/* True if the entry has this address, and the databases and users of a client rule for samenet. */
-static bool is_copy(
-    const struct hba_order *order, const struct hba_entry *entry, const struct hba_address *address)
+/* True if the entry at `at` has this address, and the databases and users of a client rule for
+ * samenet. That rule is usually just above it, so the search goes upwards. */
+static bool is_copy(const struct hba_order *order, size_t at, const struct hba_address *address)
 {
-    for (size_t i = 0; i < order->count; i++) {
-        struct hba_entry model = order->entries[i];
+    const struct hba_entry *entry = &order->entries[at];
+
+    for (size_t back = 0; back < order->count; back++) {
+        struct hba_entry model = order->entries[(at + order->count - back) % order->count];
 
         if (model.rule.address.origin == HBA_ORIGIN_SAMENET &&
             !hba_rule_lists_replication(&model.rule)) {
@@ -384,7 +397,7 @@ enum status admit_remove(
 
         if (rejects(one) == (removal == ADMIT_REMOVE_REJECT) && has_address(one, &wanted) &&
             (has_same_logins(one, &wanted) ||
-             (removal == ADMIT_REMOVE_COPIES && is_copy(order, one, &wanted.rule.address)))) {
+             (removal == ADMIT_REMOVE_COPIES && is_copy(order, i, &wanted.rule.address)))) {
             note_change(rules, hba_order_remove(order, i));
         } else {
             i++;

@@ -32,7 +32,8 @@ MUST_CHECK enum status admit_spell_name(
 /* A rule of the type `host` for these logins, in the tree. */
 struct hba_entry admit_make_rule(struct tree *tree, struct admit_logins logins, const char *method);
 
-/* These three change nothing if the rules are there already. They fail if a rule is in the way. */
+/* These three change nothing if the rules are there already. REFUSED if a rule is in the way,
+ * and FULL if there is no room. */
 MUST_CHECK enum status admit_allow(
     struct admit_rules *rules, struct admit_logins logins, struct err *err);
 MUST_CHECK enum status admit_like_samenet(

@@ -15,8 +15,9 @@
 #include "conf/limits.h"
 #include "conf/tree_json.h"
 
-#define KEY       "postgresql.pg_hba"
-#define NOTES_MAX 10
+#define KEY          "postgresql.pg_hba"
+#define NOTES_MAX    10
+#define COMPARED_MAX 64 /* The notes are for this many changed rules, of perhaps thousands. */
 
 struct admission {
     const char *role; /* These two as they were typed; NULL: all. */
@@ -176,7 +177,7 @@ static bool is_contrary(const struct admission *job, const struct hba_entry *oth
     if (hba_rule_rejects(&other->rule) != (job->rejects == job->removes)) {
         return false;
     }
-    for (size_t i = 0; i < rules->changed.count; i++) {
+    for (size_t i = 0; i < rules->changed.count && i < COMPARED_MAX; i++) {
         const struct hba_entry *changed = &rules->changed.entries[i];
 
         if (hba_rule_rejects(&changed->rule) == job->rejects &&
@@ -264,7 +265,8 @@ static int admit(struct ctl *ctl, struct admission *job)
     struct err err;
 
     if (change_rules(&ctl->tree, job, &err) != STATUS_OK) {
-        return tree_full(&ctl->tree) ? refuse_size(job) : ctl_fail(&err);
+        return tree_full(&ctl->tree) || err.status == STATUS_FULL ? refuse_size(job)
+                                                                  : ctl_fail(&err);
     }
     tree_put_path(&ctl->tree, patch, KEY, hba_order_write(&ctl->tree, &job->rules.order));
     if (tree_full(&ctl->tree) ||
