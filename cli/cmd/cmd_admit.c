@@ -1,6 +1,7 @@
 /*
  * The command admit: adds a rule to the cluster's pg_hba, or removes one.
  */
+#include <ctype.h>
 #include <stdio.h>
 
 #include "base/name.h"
@@ -15,6 +16,7 @@
 #include "conf/limits.h"
 #include "conf/tree_json.h"
 
+#define KEYWORD_SIZE 16
 #define KEY          "postgresql.pg_hba"
 #define NOTES_MAX    10
 #define COMPARED_MAX 64 /* The notes are for this many changed rules, of perhaps thousands. */
@@ -48,16 +50,36 @@ static bool copies_samenet(const struct admission *job)
 
 /* --- What the user has typed --- */
 
+/* Returns the keyword of pg_hba that was typed in any case, or HBA_ORIGIN_NONE. */
+static enum hba_origin read_keyword(const char *typed, char word[KEYWORD_SIZE])
+{
+    struct hba_address address;
+    struct hba_span rest;
+
+    if (!text_copy(word, KEYWORD_SIZE, typed)) {
+        return HBA_ORIGIN_NONE;
+    }
+    for (char *at = word; *at != '\0'; at++) {
+        if (!isalpha((unsigned char)*at)) {
+            return HBA_ORIGIN_NONE;
+        }
+        *at = (char)tolower((unsigned char)*at);
+    }
+    rest = hba_first_line(word, HBA_MAJOR_UNKNOWN).span;
+    return hba_take_address(&rest, &address) == HBA_FAULT_NONE ? address.origin : HBA_ORIGIN_NONE;
+}
+
 /* No typing mistake may open the database to all addresses. */
 static enum status read_address(
     struct tree *tree, struct admission *job, const char *typed, struct err *err)
 {
+    char word[KEYWORD_SIZE];
+    const enum hba_origin origin = read_keyword(typed, word);
     struct node *unused;
 
-    if (text_equal_nocase(typed, "all") && (job->rejects || job->removes)) {
-        typed = "all";
-    } else if (text_equal_nocase(typed, "samenet") && !copies_samenet(job)) {
-        typed = "samenet";
+    if ((origin == HBA_ORIGIN_ALL && (job->rejects || job->removes)) ||
+        (origin == HBA_ORIGIN_SAMENET && !copies_samenet(job))) {
+        typed = word;
     } else if (samenet_read_networks(tree, &typed, 1, &unused, err) != STATUS_OK) {
         return err->status;
     }

@@ -1,7 +1,6 @@
 /* Runs SQL on a member of the cluster. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "cli/cmd.h"
 #include "cli/editor_sys.h"
@@ -106,7 +105,8 @@ static const char *named_user(const struct request *request)
 static bool may_use_settings(const struct request *request, const struct query *failed)
 {
     return request->target.password == NULL && getenv("PGSERVICE") == NULL &&
-           (query_lacks_password(failed) || (geteuid() == 0 && named_user(request) == NULL));
+           (query_lacks_password(failed) ||
+            (own_cluster_caller_is_root() && named_user(request) == NULL));
 }
 
 /* The password of the settings goes only to servers that the daemon of this node names too. */

@@ -1,6 +1,13 @@
 #include "cli/kit/own_cluster_sys.h"
 
+#include <unistd.h>
+
 #include "conf/value.h"
+
+bool own_cluster_caller_is_root(void)
+{
+    return geteuid() == 0;
+}
 
 enum status own_cluster_ask(
     struct ctl *ctl, const char *what, struct this_node *node, struct node **cluster,

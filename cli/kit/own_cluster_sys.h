@@ -17,4 +17,7 @@ MUST_CHECK enum status own_cluster_ask(
     struct ctl *ctl, const char *what, struct this_node *node, struct node **cluster,
     struct err *err);
 
+/* Root has no role of its own in most clusters, and may read their settings. */
+bool own_cluster_caller_is_root(void);
+
 #endif

@@ -107,7 +107,7 @@ def test_a_new_network_does_not_inherit_trust(rules):
 
 
 @pytest.mark.parametrize("words", [
-    "--reject 127.0.0.0/24", "--reject 127.0.0.3/32", "--reject samenet", "--reject all",
+    "--reject 127.0.0.0/24", "--reject 127.0.0.3/32", "--reject SameNet", "--reject all",
     "--reject --role postgres", "--reject --database postgres", "--reject --database replication",
     "--remove --role replicator --database replication 127.0.0.2/32"])
 def test_the_members_are_not_locked_out(rules, words):
