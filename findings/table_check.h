@@ -226,6 +226,18 @@ ROW(ADDRESS_FORWARDED, CHECK_HERE, WARNING, 0,
     "node",
     "unless it is forwarded to this machine, change `name` and the addresses in the settings; this "
     "machine has {addresses}")
+ROW(ADDRESS_CHANGED, CHECK_HERE, WRONG, 0,
+    "{*setting}: {host} is no longer an address of this machine, which now has {addresses}",
+    "the cluster identifies this node by raft.self_addr, so first read \"New addresses\" in "
+    "docs/membership.md. If this machine is a clone, keep its daemon stopped")
+ROW(ADDRESS_CHANGED_OR_FORWARDED, CHECK_HERE, WARNING, 0,
+    "{*setting}: {host} is not an address of this machine, which has {addresses}",
+    "unless it is forwarded to this machine or listed in the other nodes' raft.moved_addrs, follow "
+    "\"New addresses\" in docs/membership.md")
+ROW(PARTNER_MAY_HAVE_MOVED, CHECK_HERE, WRONG, 0,
+    "{*address} cannot be reached: {why}",
+    "if that node has a new address too, keep raft.partner_addrs and follow \"New addresses\" in "
+    "docs/membership.md. Otherwise start that machine, or open this port in the firewalls")
 ROW(HOST_UNKNOWN, CHECK_HERE, WRONG, 0,
     "{*setting}: this machine does not know the name \"{host}\"",
     "give an address, or add the name to /etc/hosts on all nodes")

@@ -45,6 +45,13 @@ static void check_host(struct check *check, const struct here *here, const struc
             here->own_hosts);
         return;
     case HERE_HOST_FOREIGN:
+        if (here->was_member) {
+            check_find(
+                check, "address", "",
+                port->is_behind ? FINDING_ADDRESS_CHANGED_OR_FORWARDED : FINDING_ADDRESS_CHANGED,
+                port->setting, port->host, here->own_hosts);
+            return;
+        }
         check_find(
             check, "address", "",
             port->is_behind ? FINDING_ADDRESS_FORWARDED : FINDING_ADDRESS_FOREIGN, port->setting,
@@ -72,7 +79,14 @@ static void check_port(struct check *check, const struct here_port *port)
         check, "port", "", FINDING_PORT_TAKEN, finding_number(port->port), port->setting, command);
 }
 
-static void check_partner(struct check *check, const struct here_partner *partner)
+/* If all members change their Raft addresses, none of them serves. */
+static bool has_moved(const struct here *here)
+{
+    return here->was_member && here->port_count > 0 && here->ports[0].kind == HERE_HOST_FOREIGN;
+}
+
+static void check_partner(
+    struct check *check, const struct here *here, const struct here_partner *partner)
 {
     switch (partner->reach) {
     case HERE_REACH_OPEN:
@@ -86,7 +100,9 @@ static void check_partner(struct check *check, const struct here_partner *partne
         return;
     case HERE_REACH_SILENT:
         check_find(
-            check, "network", "", FINDING_PARTNER_UNREACHABLE, partner->address, partner->why);
+            check, "network", "",
+            has_moved(here) ? FINDING_PARTNER_MAY_HAVE_MOVED : FINDING_PARTNER_UNREACHABLE,
+            partner->address, partner->why);
         return;
     }
     UNREACHABLE();
@@ -179,7 +195,7 @@ void check_here(struct check *check, const struct here *here)
         }
     }
     for (uint32_t i = 0; i < here->partner_count; i++) {
-        check_partner(check, &here->partners[i]);
+        check_partner(check, here, &here->partners[i]);
     }
     check_store_dir(check, here);
     if (!here->is_witness) {

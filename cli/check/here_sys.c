@@ -227,6 +227,19 @@ static void look_at_postgresql(const struct conf_postgresql *postgresql, struct 
     here_look_at_programs(postgresql, here);
 }
 
+/* Where the daemon would call this partner. */
+static struct conf_address follow_move(
+    const struct conf_raft *raft, const struct conf_address *known)
+{
+    struct conf_address now = *known;
+    char address[CONF_ADDRESS_TEXT_SIZE];
+    const char *moved;
+
+    value_print_address(known, address);
+    moved = node_text(tree_child(raft->moved_addrs, address));
+    return moved != NULL && value_address(moved, known->port, &now) ? now : *known;
+}
+
 void here_look(const struct conf *conf, const struct conf_postgresql *postgresql, struct here *here)
 {
     const struct conf_raft *raft = &conf->raft;
@@ -239,7 +252,9 @@ void here_look(const struct conf *conf, const struct conf_postgresql *postgresql
     look_at_port(
         here, "restapi.connect_address", &conf->restapi.connect_address, &conf->restapi.listen);
     for (uint32_t i = 0; i < raft->partner_addrs.count; i++) {
-        look_at_partner(&raft->partner_addrs.items[i], &here->partners[here->partner_count++]);
+        const struct conf_address partner = follow_move(raft, &raft->partner_addrs.items[i]);
+
+        look_at_partner(&partner, &here->partners[here->partner_count++]);
     }
     if (raft->data_dir != NULL) {
         look_at_dir(raft->data_dir, &here->store_dir, found);

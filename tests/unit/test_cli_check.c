@@ -477,6 +477,22 @@ static void test_a_copied_file_is_noticed_by_its_address(void **state)
     expect_here(fixture, &here, CHECK_WRONG, "does not know the name");
 }
 
+static void test_a_member_in_another_network_is_not_told_to_change_its_addresses(void **state)
+{
+    struct fixture *fixture = *state;
+    struct here here = ready();
+
+    here.was_member = true;
+    here.ports[0].kind = HERE_HOST_FOREIGN;
+    expect_here(fixture, &here, CHECK_WRONG, "docs/membership.md");
+    (void)expect_code(fixture, "address_changed", "wrong");
+    here.ports[0].is_behind = true;
+    expect_here(fixture, &here, CHECK_WARNING, "docs/membership.md");
+    here.partners[0].reach = HERE_REACH_SILENT;
+    expect_here(fixture, &here, CHECK_WRONG, "cannot be reached");
+    (void)expect_code(fixture, "partner_may_have_moved", "wrong");
+}
+
 static void test_what_the_first_start_would_meet_is_told_before(void **state)
 {
     struct fixture *fixture = *state;
@@ -858,6 +874,7 @@ int main(void)
         cmocka_unit_test(test_a_member_that_haproxy_does_not_know_is_named),
         cmocka_unit_test(test_a_name_that_another_node_has_is_found_before_the_start),
         cmocka_unit_test(test_a_copied_file_is_noticed_by_its_address),
+        cmocka_unit_test(test_a_member_in_another_network_is_not_told_to_change_its_addresses),
         cmocka_unit_test(test_what_the_first_start_would_meet_is_told_before),
         cmocka_unit_test(test_a_database_that_is_there_must_fit),
         cmocka_unit_test(test_the_first_database_needs_right_parameters),
