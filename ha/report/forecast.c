@@ -402,12 +402,19 @@ static void describe_outage(const struct ha *ha, bool has_majority, struct forec
         last != NULL && (is_stopped(last) || last->suspension.state == HA_SUSPENSION_FROZEN);
     struct text out;
 
+    /* The choice takes the last primary for lost, but people see that its daemon runs. */
+    for (uint32_t i = 0; i < forecast->count && is_out && ha->cluster.phase == CLUSTER_SERVING;
+         i++) {
+        if (forecast->candidates[i].node == ha->cluster.last.node) {
+            forecast->candidates[i].text = is_stopped(last) ? "is stopped" : "is suspended";
+        }
+    }
     text_init(&out, forecast->text, sizeof forecast->text);
     if (!ha_some_epoch_served(ha)) {
         text_addf(&out, "There is no %s yet.", role);
     } else if (!has_majority) {
         text_addf(
-            &out, "This node has no quorum and sees no %s%s, unless the other nodes have one.",
+            &out, "This node has no quorum and sees no %s%s, unless another node has taken over.",
             role, is_standby ? "" : ". Writes have stopped");
         text_add(&out, " Start the nodes that are down, or repair the network.");
         forecast->help = "start the nodes that are down, or repair the network";

@@ -102,14 +102,16 @@ static void test_a_primary_that_was_stopped_for_lack_of_a_quorum_has_no_forecast
         assert_says(forecast->text, "Start the nodes that are down");
     }
     assert_int_equal(lab_node(lab, PRIMARY)->pg.facts.run, PG_RUN_STOPPED);
+    assert_int_equal(forecast->candidates[0].node, PRIMARY);
+    assert_string_equal(forecast->candidates[0].text, "is stopped");
 }
 
 static void test_a_lost_primary_does_not_run_beside_its_successor(void **state)
 {
     (void)state;
     lab_power_off(lab, PRIMARY);
-    /* The daemon's view would take its last status for fresh for 5 s. */
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
+    /* With this ttl its last status would stay fresh for 5 s. */
     lab_node(lab, 2)->ha->cluster.ttl_ms = 5000;
     assert_true(view_of(2)->members[0].heard_ago_ms < 5000);
     assert_false(view_of(2)->members[0].fresh);
