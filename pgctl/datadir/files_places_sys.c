@@ -43,6 +43,7 @@
 struct place {
     bool has_wal;   /* Else a tablespace's, such as "/tablespaces/PG_15_202209061". */
     bool is_unused; /* A tablespace that has no tables. */
+    bool was_used;  /* It had tables at an earlier look. */
     uint64_t inode;
     char path[FILES_PATH_SIZE];
 };
@@ -87,6 +88,7 @@ static enum status add_place(struct places *places, bool has_wal, const char *pa
     }
     place->has_wal = has_wal;
     place->is_unused = false;
+    place->was_used = false;
     text_copy_cut(place->path, sizeof place->path, path);
     places->count++;
     return STATUS_OK;
@@ -217,7 +219,7 @@ static enum status add_links(
 
 /* --- The list. --- */
 
-/* "wal 1234 /path", "tablespace 1234 /path" or "unused 1234 /path" */
+/* "wal 1234 /path". The other words are "tablespace", "unused" and "unused-now". */
 static bool parse_place(char *line, struct place *place)
 {
     const char *number = line + strcspn(line, " ");
@@ -229,7 +231,8 @@ static bool parse_place(char *line, struct place *place)
         return false;
     }
     place->has_wal = text_starts_with(line, "wal ");
-    place->is_unused = text_starts_with(line, "unused ");
+    place->was_used = !text_starts_with(line, "unused ");
+    place->is_unused = !place->was_used || text_starts_with(line, "unused-now ");
     text_copy_cut(place->path, sizeof place->path, path);
     return true;
 }
@@ -302,7 +305,10 @@ static const char *name_kind(const struct place *place)
     if (place->has_wal) {
         return "wal";
     }
-    return place->is_unused ? "unused" : "tablespace";
+    if (!place->is_unused) {
+        return "tablespace";
+    }
+    return place->was_used ? "unused-now" : "unused";
 }
 
 static enum status write_list(
@@ -486,6 +492,38 @@ static enum status check_remake(
     return status;
 }
 
+/* Where the server has its directory in this tablespace, or would have it. */
+static enum status find_own_dir(
+    const struct files *files, uint32_t oid, char dir[FILES_PATH_SIZE], struct err *err)
+{
+    char folder[FILES_PATH_SIZE];
+    struct version_dir version;
+    enum status status;
+
+    files_find_tablespace_folder(files, oid, folder);
+    files_act_begin(files);
+    status = find_version_dir(files->data_dir, &version, err);
+    files_act_end(files);
+    return status != STATUS_OK ? status : files_path(dir, folder, version.name, err);
+}
+
+enum status files_check_never_used(const struct files *files, uint32_t oid, struct err *err)
+{
+    char dir[FILES_PATH_SIZE];
+    struct place listed;
+    char *list = NULL;
+    enum status status = find_own_dir(files, oid, dir, err);
+
+    status = status != STATUS_OK ? status : read_list(files, &list, err);
+    if (status == STATUS_OK && !find_listed(list, dir, &listed)) {
+        status = ERR(err, REFUSED, "the daemon has never seen the files of the tablespace");
+    } else if (status == STATUS_OK && listed.was_used) {
+        status = ERR(err, REFUSED, "the tablespace once had tables");
+    }
+    free(list);
+    return status;
+}
+
 /* It has the mode that PostgreSQL gives it, whatever the umask is. */
 static enum status make_version_dir(const struct files *files, const char *dir, struct err *err)
 {
@@ -609,12 +647,50 @@ static enum status clear_volumes(const struct files *files, struct err *err)
     return status;
 }
 
+/* Files that are being removed look like no tables too, so an earlier look is not forgotten. */
+static enum status recall_use(const struct files *files, struct places *places, struct err *err)
+{
+    char *list = NULL;
+    const enum status status = read_list(files, &list, err);
+
+    for (uint32_t i = 0; i < places->count && status == STATUS_OK; i++) {
+        struct place *place = &places->items[i];
+        struct place listed;
+
+        place->was_used = find_listed(list, place->path, &listed) && listed.was_used;
+    }
+    free(list);
+    return status;
+}
+
+/* An emptied tablespace keeps its line until it has its directory back, or is dropped. */
+static enum status recall_emptied(const struct files *files, struct places *places, struct err *err)
+{
+    struct files_missing missing;
+    char dir[FILES_PATH_SIZE];
+    char *list = NULL;
+    enum status status = files_find_missing_tablespace(files, 0, &missing, err);
+
+    status = status != STATUS_OK ? status : read_list(files, &list, err);
+    for (uint32_t i = 0; status == STATUS_OK && i < missing.count; i++) {
+        status = find_own_dir(files, missing.oids[i], dir, err);
+        if (status == STATUS_OK && places->count < PLACES_MAX && find_place(places, dir) == NULL &&
+            find_listed(list, dir, &places->items[places->count])) {
+            places->count++;
+        }
+    }
+    free(list);
+    return status;
+}
+
 static enum status keep_places(const struct files *files, struct places *places, struct err *err)
 {
     enum status status;
+    uint32_t present;
 
     files_act_begin(files);
     status = add_links(files->data_dir, "", places, err);
+    present = places->count;
     for (uint32_t i = 0; i < places->count; i++) {
         struct place *place = &places->items[i];
 
@@ -622,11 +698,18 @@ static enum status keep_places(const struct files *files, struct places *places,
     }
     files_act_end(files);
     if (status == STATUS_OK) {
+        status = recall_use(files, places, err);
+    }
+    if (status == STATUS_OK) {
         status = sync_new_places(files, places, err);
+    }
+    if (status == STATUS_OK) {
+        status = recall_emptied(files, places, err);
     }
     if (status == STATUS_OK) {
         status = write_list(files, places, err);
     }
+    places->count = present;
     if (status == STATUS_OK) {
         status = keep_volumes(files, places, err);
     }

@@ -60,6 +60,11 @@ MUST_CHECK enum status files_find_missing_tablespace(
 void files_find_tablespace_folder(
     const struct files *files, uint32_t oid, char folder[FILES_PATH_SIZE]);
 
+/* The status is OK if the daemon has seen the files of this tablespace, and never a table among
+ * them. The error is a clause that can follow "because". */
+MUST_CHECK enum status files_check_never_used(
+    const struct files *files, uint32_t oid, struct err *err);
+
 /*
  * Makes the empty directory of this server in the folder of a tablespace again. The caller has seen
  * in the catalogues that no table lies there. The status is REFUSED if the files tell another

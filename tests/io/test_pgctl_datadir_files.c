@@ -1336,6 +1336,43 @@ static void test_only_an_unused_tablespace_on_its_volume_gets_its_directory_back
     assert_false(file_exists(path));
 }
 
+static void test_a_tablespace_is_known_to_have_had_tables_after_their_files_went(void **state)
+{
+    struct world *world = *state;
+    char folder[TEST_PATH_SIZE];
+    char path[TEST_PATH_SIZE];
+    char lost[FILES_PATH_SIZE];
+
+    fill(world);
+    test_path(folder, world->dir, "tablespace");
+    make_tablespace(world, folder, "pg_tblspc/16400");
+    assert_int_equal(files_check_never_used(&world->files, 16400, &world->err), STATUS_REFUSED);
+    put_table(world, folder, "t3_16401"); /* A temporary one. */
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_path(path, folder, "PG_15_202209061");
+    test_ok(file_remove_tree(path, &world->err), &world->err);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_ok(files_check_never_used(&world->files, 16400, &world->err), &world->err);
+    test_ok(files_remake_tablespace(&world->files, 16400, &world->err), &world->err);
+
+    put_table(world, folder, "16402");
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_path(path, folder, "PG_15_202209061/5");
+    test_ok(file_remove_tree(path, &world->err), &world->err);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    test_path(path, folder, "PG_15_202209061");
+    test_ok(file_remove_tree(path, &world->err), &world->err);
+    test_ok(files_keep_places(&world->files, &world->err), &world->err);
+    assert_int_equal(files_check_never_used(&world->files, 16400, &world->err), STATUS_REFUSED);
+    assert_string_equal(world->err.text, "the tablespace once had tables");
+
+    /* It keeps no server from starting, and the catalogues can still vouch for it. */
+    test_ok(files_find_unmounted(&world->files, lost, &world->err), &world->err);
+    assert_string_equal(lost, "");
+    test_ok(files_remake_tablespace(&world->files, 16400, &world->err), &world->err);
+}
+
 /* A clock tick later, a file can be seen to be younger than the shutdown. */
 static void shut_down_in_recovery(struct world *world)
 {
@@ -2243,6 +2280,7 @@ int main(void)
         TEST(test_a_tablespace_that_is_not_mounted_is_missed),
         TEST(test_a_tablespace_without_tables_may_be_emptied),
         TEST(test_only_an_unused_tablespace_on_its_volume_gets_its_directory_back),
+        TEST(test_a_tablespace_is_known_to_have_had_tables_after_their_files_went),
         TEST(test_a_tablespace_that_was_copied_off_its_volume_waits_for_a_person),
         TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
         TEST(test_a_volume_of_fstab_has_to_be_mounted),

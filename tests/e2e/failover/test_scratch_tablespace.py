@@ -47,9 +47,10 @@ def listed(lab):
     return lab.ctl("list", check=False).stdout
 
 
-def test_each_node_makes_the_directory_again():
+def test_each_node_makes_the_directory_again_beside_a_closed_database():
     with Lab(dcs={"ttl": 10, "primary_probe_timeout": 2}) as lab:
         start(lab)
+        lab.sql(None, "CREATE DATABASE closed ALLOW_CONNECTIONS false")
         epoch = lab.epoch()
         for names in ([lab.wait_for_primary()], list(lab.nodes)):
             empty(lab, *names)
@@ -117,7 +118,9 @@ def test_no_directory_hides_tables_whose_files_went_first():
 def test_replicas_that_lack_what_the_primary_lacks_are_cloned_and_take_over():
     with Lab(dcs={"ttl": 10, "primary_probe_timeout": 0}) as lab:
         start(lab)
-        lab.sql(None, "CREATE DATABASE closed ALLOW_CONNECTIONS false")  # So no directory is made.
+        # No directory is made for a tablespace that may hold tables of a closed database.
+        lab.sql(None, 'ALTER DATABASE postgres RESET temp_tablespaces')
+        lab.sql(None, "CREATE DATABASE closed ALLOW_CONNECTIONS false")
         lab.wait_until_replicated(replayed=True)
         empty(lab, *lab.nodes)
         old, replicas = lab.primary(), lab.replicas()

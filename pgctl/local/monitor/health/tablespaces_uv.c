@@ -5,7 +5,9 @@
  * An empty directory in the place of lost tables would make this node pass for a whole one, and
  * others would be cloned from it. The files cannot prove that there were none, because the daemon
  * may have seen them half removed. So the catalogue of each database is asked first. Meanwhile no
- * table can be made there, as long as the directory is gone.
+ * table can be made there, as long as the directory is gone. A database that allows no connections
+ * cannot be asked. Then temp_tablespaces must name the tablespace, and the daemon must never have
+ * seen a table among its files.
  *
  * Replicas do the same. Otherwise they would lack what the primary has, and could not take over.
  */
@@ -59,7 +61,8 @@ struct emptied {
 struct round {
     uint32_t count;
     struct emptied items[FILES_TABLESPACES_MAX];
-    char doubt[PG_TEXT_SIZE]; /* Why the catalogues prove nothing; "" if they do. */
+    char doubt[PG_TEXT_SIZE];  /* Why the catalogues prove nothing; "" if they do. */
+    char closed[PG_NAME_SIZE]; /* A database that allows no connections; "": there is none. */
     bool is_paused;
     uint64_t number; /* The job of a round that was called off has an older one. */
 };
@@ -104,6 +107,32 @@ static struct emptied *find_emptied(struct round *round, uint32_t oid)
 
 /* --- 3. The directories. --- */
 
+/* Only temp_tablespaces is worth the lack of a proof, because the primary would hand over. */
+static enum status remake_unasked(
+    const struct files *files, const char *database, struct emptied *item)
+{
+    struct err why;
+    enum status status = item->is_temp
+                             ? files_check_never_used(files, item->oid, &why)
+                             : ERR(&why, REFUSED, "temp_tablespaces does not name the tablespace");
+
+    if (status != STATUS_OK) {
+        return ERR(
+            &item->err, REFUSED,
+            "it cannot see whether the database \"%s\" has tables there (that database allows no "
+            "connections, and %s)",
+            database, why.text);
+    }
+    status = files_remake_tablespace(files, item->oid, &item->err);
+    if (status == STATUS_OK) {
+        log_info(
+            "the database \"%s\" allows no connections, so it was not checked for tables in "
+            "\"%s\"; the daemon has never seen a table there",
+            database, item->folder);
+    }
+    return status;
+}
+
 static enum status work_remake(struct job *job, struct err *err)
 {
     struct round *round = job_args(job, sizeof *round);
@@ -119,6 +148,8 @@ static enum status work_remake(struct job *job, struct err *err)
             item->status = ERR(&item->err, REFUSED, "the cluster is paused");
         } else if (round->doubt[0] != '\0') {
             item->status = ERR(&item->err, REFUSED, "%s", round->doubt);
+        } else if (round->closed[0] != '\0') {
+            item->status = remake_unasked(&job->files, round->closed, item);
         } else {
             item->status = files_remake_tablespace(&job->files, item->oid, &item->err);
         }
@@ -253,8 +284,14 @@ static void on_database(void *owner, const struct sql_result *result)
         remake(local);
         return;
     }
-    tablespaces->stage = STAGE_VISIT;
     tablespaces->visited = oid_in(result, 0);
+    if (!text_equal(sql_cell(result, 0, 2), "t")) {
+        text_copy_cut(
+            tablespaces->round.closed, sizeof tablespaces->round.closed, sql_cell(result, 0, 1));
+        ask_for_database(local);
+        return;
+    }
+    tablespaces->stage = STAGE_VISIT;
     text_copy_cut(tablespaces->database, sizeof tablespaces->database, sql_cell(result, 0, 1));
     if (connect_here(local, limits, &events, &tablespaces->sql, &err) != STATUS_OK ||
         sql_query(tablespaces->sql, tables_query, 2 * LOCAL_QUERY_MS, on_tables, local, &err) !=
@@ -263,15 +300,15 @@ static void on_database(void *owner, const struct sql_result *result)
     }
 }
 
-/* Another database that takes no connections may have tables, so its visit has to fail. */
+/* Unlike template0, another database that takes no connections may have tables. */
 static void ask_for_database(struct local *local)
 {
     char query[256];
 
     sql_print(
         query, sizeof query,
-        "SET LOCAL lock_timeout = '100ms'; SELECT oid, datname FROM pg_database WHERE (datallowconn"
-        " OR datname <> 'template0') AND datconnlimit <> -2 AND oid > '%" PRIu32
+        "SET LOCAL lock_timeout = '100ms'; SELECT oid, datname, datallowconn FROM pg_database"
+        " WHERE (datallowconn OR datname <> 'template0') AND datconnlimit <> -2 AND oid > '%" PRIu32
         "' ORDER BY oid LIMIT 1",
         local->tablespaces->visited);
     if (local->watch != NULL) {
