@@ -119,9 +119,9 @@ export function show(id, children) {
  * @param {string} text
  */
 export function sentence(text) {
-    return text.split(/("[^"]*"|`[^`]+`)/).flatMap((piece, index) => (index % 2 === 1 && piece.startsWith("`")
-        ? [html("span", "tick", "`"), html("code", "", piece.slice(1, -1)), html("span", "tick", "`")]
-        : [piece]));
+    return text.split(/("[^"]*"|`[^`]+`)/).map((piece, index) => (index % 2 === 1 && piece.startsWith("`")
+        ? html("span", "", html("span", "tick", "`"), html("code", "", piece.slice(1, -1)), html("span", "tick", "`"))
+        : piece));
 }
 
 /** @typedef {"good" | "busy" | "warning" | "wrong"} Level */

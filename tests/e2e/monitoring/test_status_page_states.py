@@ -143,7 +143,8 @@ def show():
 # The answer, the headline, and texts that the page must have.
 STATES = {
     "well": ({"members": [LEADER, member("n2"), member("n3", lag=2048)]},
-             "No problem found", ["2 replicas are streaming", "2 kB behind", "next in line", "1 of 3"]),
+             "No problem found",
+             ["2 replicas are streaming", "2 kB behind", "next in line", "1 of 3"]),
     "behind": ({"members": [LEADER, *(member(each, "replica", lag=45 * MB)
                                       for each in ("n2", "n3"))],
                 "forecast": NOBODY, "outlook": [finding(
@@ -240,7 +241,8 @@ STATES = {
                       "No problem found", ["9 MB replay lag\nall WAL received", "40 MB"]),
     "scheduled": ({"members": [LEADER, member("n2", scheduled_restart={"schedule": LATER})],
                    "scheduled_switchover": {"at": LATER, "to": "n2"}},
-                  "No problem found", ["A switchover to n2 is scheduled", "A restart is scheduled"]),
+                  "No problem found",
+                  ["A switchover to n2 is scheduled", "A restart is scheduled"]),
     "circle": ({"members": [LEADER, member("n2", upstream="n3"), member("n3", upstream="n2"),
                             member(MARKUP * 2, api_url="javascript:alert(1)")]},
                "No problem found", [MARKUP]),
