@@ -117,6 +117,7 @@ nav:
       - docs/dev/lab.md
       - docs/dev/benchmark.md
       - docs/dev/measurements.md
+      - docs/dev/scale.md
       - docs/dev/drills.md
       - docs/dev/fuzzing.md
       - docs/dev/manual.md
