@@ -98,7 +98,9 @@ void outlook_add_footer(const struct node *cluster, bool with_forecast, struct t
     const struct node *forecast = tree_child(cluster, "forecast");
     const struct node *losses = tree_child(cluster, "losses");
 
-    if (with_forecast && member_field(forecast, "primary")[0] != '\0') {
+    /* Without a primary it has advice only if the outage will not end automatically. */
+    if (with_forecast && (member_field(forecast, "primary")[0] != '\0' ||
+                          member_field(forecast, "help")[0] != '\0')) {
         text_add(out, " ");
         visible_add(out, member_field(forecast, "text"));
         text_add(out, "\n");

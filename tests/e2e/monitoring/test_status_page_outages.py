@@ -83,7 +83,8 @@ def test_the_primary_says_that_writes_have_stopped_when_both_replicas_are_lost(l
     page.see("#verdict", "Its PostgreSQL is stopped")
     assert "there is no primary, and writes have stopped: start them" in page.text("#verdict")
     assert "Writes have stopped" in page.text("#forecast")
-    assert "is lost now" not in page.text("main") + lab.ctl("list", on=primary, check=False).stdout
+    listed = lab.ctl("list", on=primary, check=False).stdout
+    assert "Writes have stopped" in listed and "is lost now" not in listed + page.text("main")
     keep(page, "replicas-lost")
 
 
