@@ -8,6 +8,7 @@
 #include "api/allow_sys.h"
 #include "base/ip_sys.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "conf/conf.h"
 
 /* A call to the second address of an interface comes from the first one. */
@@ -95,12 +96,15 @@ enum auth_page caller_page(const struct caller *caller)
                : AUTH_PAGE_FOREIGN;
 }
 
-void caller_describe(const struct ip *from, const uint32_t *uid, char text[CALLER_TEXT_SIZE])
+void caller_describe(
+    const struct ip *from, const uint32_t *uid, const char *sudo_user, char text[CALLER_TEXT_SIZE])
 {
     char address[IP_TEXT_SIZE];
 
     ip_print(from, address, sizeof address);
-    if (uid == NULL || *uid == 0) {
+    if (url_is_user(sudo_user)) {
+        text_print(text, CALLER_TEXT_SIZE, "%s (sudo) at %s", sudo_user, address);
+    } else if (uid == NULL || *uid == 0) {
         (void)snprintf(
             text, CALLER_TEXT_SIZE, "%s at %s", uid == NULL ? "a caller" : "root", address);
     } else {

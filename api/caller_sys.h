@@ -37,8 +37,10 @@ bool caller_is_local(const struct caller *caller, const char *own_host);
 enum auth_page caller_page(const struct caller *caller);
 
 /* Says who calls, for people: "root at 127.0.0.1", or "a caller at 10.0.0.7". `uid` is NULL if
- * the user is not known. The name of a login is left out, because everybody may read the text. */
-#define CALLER_TEXT_SIZE 80
-void caller_describe(const struct ip *from, const uint32_t *uid, char text[CALLER_TEXT_SIZE]);
+ * the user is not known. `sudo_user` is what the caller says of itself, or NULL: "alice (sudo) at
+ * 10.0.0.7". The name of a login is left out, because everybody may read the text. */
+#define CALLER_TEXT_SIZE 112
+void caller_describe(
+    const struct ip *from, const uint32_t *uid, const char *sudo_user, char text[CALLER_TEXT_SIZE]);
 
 #endif

@@ -57,8 +57,9 @@ struct asker {
  * callers can have what they want.
  */
 struct repeat {
-    struct api_call call; /* Its texts are in `texts`. */
+    struct api_call call; /* Its texts are in `caller` and `texts`. */
     uint64_t until_ms;
+    char caller[CALLER_TEXT_SIZE];
     char texts[];
 };
 
@@ -541,7 +542,8 @@ static struct repeat *repeat_new(const struct api_call *call)
     repeat->until_ms = time_add(clock_boot_ms(), REPEAT_MS);
     repeat->call = *call;
     repeat->call.path = "";
-    repeat->call.caller = NULL;
+    text_copy_cut(repeat->caller, sizeof repeat->caller, call->caller);
+    repeat->call.caller = repeat->caller;
     repeat->call.body = memcpy(repeat->texts, call->body, call->body_bytes);
     if (call->if_match != NULL) {
         repeat->call.if_match =
@@ -818,7 +820,9 @@ static void change(
     } else if (!is_meant(server, request)) {
         answer_misdirected(server, conn);
     } else {
-        caller_describe(conn_from(conn), conn_user(conn, &uid) ? &uid : NULL, caller);
+        caller_describe(
+            conn_from(conn), conn_user(conn, &uid) ? &uid : NULL, request->headers[HTTP_SUDO_USER],
+            caller);
         api_handle(server->api, &call, &made, &action);
         begin(server, &(struct asker){.conn = conn}, &made, &action, repeat_new(&call));
     }

@@ -11,6 +11,14 @@
 #define URL_HEADER_CLUSTER "Pgbaton-Cluster"
 #define URL_HEADER_MEMBER  "Pgbaton-Member"
 
+/* The user who ran the command through sudo, for the events. It is not escaped. */
+#define URL_HEADER_SUDO "Pgbaton-Sudo-User"
+#define URL_USER_MAX    32
+
+/* True for a name that this header may carry: at most URL_USER_MAX letters, digits or . _ - @ \ $.
+ * False for NULL. */
+bool url_is_user(const char *name);
+
 /* Adds `name`, with "%xx" in the place of each byte that is no ASCII letter, digit, - or _. */
 void url_add_escaped(struct text *text, const char *name);
 

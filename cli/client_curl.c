@@ -277,6 +277,19 @@ static bool add_name(struct curl_slist **headers, const char *header, const char
     return !text_overflowed(&text) && add_line(headers, line);
 }
 
+/* The events name the person, where the daemon would see only root. */
+static bool add_sudo_user(struct curl_slist **headers)
+{
+    const char *user = getenv("SUDO_USER");
+    char line[sizeof URL_HEADER_SUDO ": " + URL_USER_MAX];
+
+    if (!url_is_user(user)) {
+        return true;
+    }
+    text_print(line, sizeof line, URL_HEADER_SUDO ": %s", user);
+    return add_line(headers, line);
+}
+
 static bool make_headers(const struct client_request *request, struct curl_slist **headers)
 {
     char if_match[CLIENT_ETAG_SIZE + 16];
@@ -286,7 +299,8 @@ static bool make_headers(const struct client_request *request, struct curl_slist
         return false;
     }
     if (!add_name(headers, URL_HEADER_CLUSTER, request->cluster) ||
-        !add_name(headers, URL_HEADER_MEMBER, request->member)) {
+        !add_name(headers, URL_HEADER_MEMBER, request->member) ||
+        (!only_asks(request) && !add_sudo_user(headers))) {
         return false;
     }
     if (!is_set(request->if_match)) {

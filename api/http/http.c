@@ -205,6 +205,7 @@ static const struct {
     {URL_HEADER_MEMBER,   HTTP_MEANT_MEMBER     },
     {"Origin",            HTTP_ORIGIN           },
     {"Sec-Fetch-Site",    HTTP_SEC_FETCH_SITE   },
+    {URL_HEADER_SUDO,     HTTP_SUDO_USER        },
     {"Transfer-Encoding", HTTP_TRANSFER_ENCODING},
     {"Forwarded",         HTTP_FORWARDED        },
     {"Via",               HTTP_FORWARDED        },

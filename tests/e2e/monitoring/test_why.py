@@ -150,7 +150,7 @@ def test_a_frozen_daemon_and_a_killed_server_are_told_apart(lab):
     wait_for_output(lab, "why", f"{old}: its PostgreSQL was killed by signal 9", "Lost: +nothing")
     lab.recover()
     lab.ctl("switchover", "--force")
-    wait_for_output(lab, "why", "Switchover from", r"Asked by: a caller at [\d.]+, through n\d",
+    wait_for_output(lab, "why", "Switchover from", r"Asked by: .+ at [\d.]+, through n\d",
                     "Lost: +nothing")
 
 
