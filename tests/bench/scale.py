@@ -1,13 +1,14 @@
 """What the commands, the routes and an idle daemon cost on a small and on a large cluster.
 
 `make bench BENCH=--scale` prints the tables of docs/dev/scale.md, and changes no page. The first
-run builds the data, which takes a minute and 4 GB. The large cluster needs about 6 GB of memory.
+run builds the data, which takes a minute and 4 GB. The large cluster needs several GB of memory.
 """
 
 import argparse
 import base64
 import concurrent.futures
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -61,7 +62,7 @@ class ScaleLab(systems.QuorumLab):
     def __init__(self, programs: pathlib.Path, size: Size, data: pathlib.Path) -> None:
         network = f"{lab.net.SUBNET}0/24"
         self.size, self.ctl_program = size, programs / "pgbatonctl"
-        self.dcs = systems.QuorumLab.dcs | {"slots": slots(size), "postgresql": {
+        dcs: Result = {"slots": slots(size), "postgresql": {
             "pg_hba": ["local all all trust", f"host all {ROLE} {network} trust",
                        f"host all,replication all {network} scram-sha-256",
                        "host all all 127.0.0.1/32 scram-sha-256"],
@@ -70,6 +71,7 @@ class ScaleLab(systems.QuorumLab):
                 "max_replication_slots": size.slots + 20,
                 # So all that an idle server does is caused by the daemon.
                 "autovacuum": "off"}}}
+        self.dcs = systems.QuorumLab.dcs | dcs
         super().__init__((str(programs / "pgbaton"),))
         for node in self.nodes.values():
             upper, work = node.dir / "upper", node.dir / "work"
@@ -113,9 +115,10 @@ class ScaleLab(systems.QuorumLab):
         names = scale_data.database_names(self.size)
         targets = [f"host={address} user={ROLE} dbname={names[number % len(names)]}"
                    for number in range(self.size.sessions)]
+        connect = functools.partial(self.connect, patience=60)
         with contextlib.ExitStack() as undo:
             with concurrent.futures.ThreadPoolExecutor(2) as threads:
-                for session in threads.map(lambda dsn: self.connect(dsn, patience=60), targets):
+                for session in threads.map(connect, targets):
                     undo.callback(session.close)
             yield
 
@@ -175,10 +178,11 @@ def idle(cluster: ScaleLab, seconds: int) -> Result:
 
         before = {name: read(name) for name in names.values()}
         time.sleep(seconds)
-        return {
+        found = {
             role: {key: (value - before[name][key]) / seconds for key, value in read(name).items()}
             | {"megabytes": figures.process_figures(cluster.nodes[name].daemon.pid)["rss"] / 1e6}
             for role, name in names.items()}
+    return found
 
 
 def routes(cluster: ScaleLab) -> Result:
@@ -239,7 +243,7 @@ def measure(programs: pathlib.Path, size: Size, options: argparse.Namespace) -> 
     with running(programs, size, options.data) as cluster:
         epoch = cluster.epoch()
         time.sleep(options.settle)
-        found = {"idle": idle(cluster, options.seconds), "load": os.getloadavg()[0]}
+        found: Result = {"idle": idle(cluster, options.seconds), "load": os.getloadavg()[0]}
         if not options.only_idle:
             found |= {"routes": routes(cluster), "commands": commands(cluster, options.turns)}
         if cluster.epoch() != epoch:
