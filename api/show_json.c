@@ -1210,6 +1210,9 @@ static json_t *make_disks(const struct machine *machine)
         if (machine->disks[i].error[0] != '\0') {
             put_text(disk, "error", machine->disks[i].error);
         }
+        if (machine->disks[i].outlook[0] != '\0') {
+            put_text(disk, "outlook", machine->disks[i].outlook);
+        }
         append(disks, disk);
     }
     return disks;

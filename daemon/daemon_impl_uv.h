@@ -12,6 +12,7 @@
 #include "conf/effective_json.h"
 #include "conf/load_sys.h"
 #include "daemon/address_move.h"
+#include "findings/collect/growth.h"
 #include "findings/collect/machine.h"
 #include "node/engine.h"
 #include "peer/mesh_uv.h"
@@ -92,6 +93,7 @@ struct daemon {
         int64_t server_reload_wall_ms;
         bool daemon_has_read; /* These two are for machine_keep_in_use(). */
         bool server_has_read;
+        struct growth growth;
     } machine_watch;
     struct ha_restore_test restore_test; /* Of the last look that has ended. */
     struct findings findings;            /* What daemon_report() was given. */

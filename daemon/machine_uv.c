@@ -5,6 +5,7 @@
 
 #include "backup/catalogue.h"
 #include "base/assert.h"
+#include "base/clock_sys.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/surroundings_uv.h"
 #include "findings/collect/machine_sys.h"
@@ -63,6 +64,10 @@ static void on_looked(uv_work_t *work, int status)
         machine_keep_in_use(
             &watch->found, &daemon->machine, watch->daemon_has_read, watch->server_has_read);
         daemon->machine = watch->found;
+        growth_describe(
+            &watch->growth, &daemon->machine,
+            daemon->local == NULL || daemon->closing ? NULL : local_sizes(daemon->local),
+            clock_boot_ms());
     }
     daemon_report(daemon, TOPIC_RESTORE, &watch->restores);
     daemon->restore_test = watch->restore_test;

@@ -186,7 +186,8 @@ ROW(CHECKPOINT_STUCK, SERVER, WARNING, 0,
 TOPIC(ROOM, "A full disk")
 ROW(DISK_FULL, ROOM, WARNING, CAUSE,
     "the disk of {*place} is full",
-    "make room there or enlarge it, and it goes on by itself; never delete files in pg_wal")
+    "free disk space, for example by dropping a table, or enlarge the disk, and the node recovers "
+    "automatically; never delete files in pg_wal")
 
 TOPIC(TABLESPACE, "An emptied tablespace")
 ROW(TABLESPACE_EMPTIED, TABLESPACE, WARNING, 0,
@@ -472,9 +473,10 @@ ROW(WAL_OUTRUNS_ARCHIVE, OVERFLOW, WARNING, 0,
     "the waiting WAL is given up, and the archive gets a gap",
     "write more slowly, or enlarge the volume of pg_wal")
 ROW(DOWN_MEMBER_KEEPS_WAL, OVERFLOW, WARNING, 0,
-    "WAL will soon fill the disk, because the slot \"{*slot}\" keeps it for a member that is down",
-    "start that member, or remove it; with auto_backup.allow_gap and outside a pause, the daemon "
-    "gives that WAL up before the disk is full, and the member may then need reinit")
+    "WAL is filling the disk, because the slot \"{*slot}\" keeps it for a member that is down or "
+    "cannot stream",
+    "repair that member, or remove it; if its own disk is full, or with auto_backup.allow_gap, the "
+    "daemon drops that WAL at the last moment, except in a pause, and the member then needs a clone")
 ROW(SLOT_KEEPS_WAITING_WAL, OVERFLOW, WARNING, 0,
     "WAL will soon fill the disk, and a gap in the archive would free nothing, because the slot "
     "\"{*slot}\" keeps that WAL too",
@@ -853,7 +855,7 @@ ROW(VIP_DIFFERS, PEERS, WARNING, OUTAGE,
 ROW(CRASH_LOOP, PEERS, WARNING, 0,
     "backends of this cluster have crashed at least {count} times in the last five minutes, and "
     "each crash ends all sessions of its node",
-    CTL("why --all") " tells where, and whether memory ran out")
+    CTL("why --all") " tells where, and whether disk space or memory ran out")
 ROW(TLS_NAMES_DIFFER, PEERS, NOTE, 0,
     "its tls.names lack some of the primary's ({names}), so clients that verify such a name are "
     "refused after a failover to it",

@@ -10,7 +10,7 @@ SHARED(WRAPAROUND_STOP, DATABASES, WARNING, WRONG, "database", OUTAGE,
     "PostgreSQL refuses writes to avoid wraparound, because the database \"{*database}\"{more} has "
     "very old rows that are not frozen",
     "end old transactions, prepared ones and unused slots, and run VACUUM there")
-SHARED(WRAPAROUND_NEAR, DATABASES, NOTE, WRONG, "database", 0,
+SHARED(WRAPAROUND_NEAR, DATABASES, WARNING, WRONG, "database", 0,
     "the database \"{*database}\"{more} has very old rows that are not frozen, so PostgreSQL will "
     "refuse writes to avoid wraparound",
     "end old transactions, prepared ones and unused slots, and run VACUUM there")
@@ -54,12 +54,11 @@ SHARED(DISK_UNWRITABLE, MACHINE, WARNING, WRONG, "disk", 0,
     "one node after the other, a replica first: a daemon that cannot write its log takes part in "
     "no change of primary")
 SHARED(DISK_NEARLY_FULL, MACHINE, WARNING, WRONG, "disk space", RISK,
-    "the disk of {*setting} is more than 95 % full, and a full one stops this node",
+    "the disk of {*setting} is more than 95 % full, and a full one stops this node{outlook}",
     "make room there, or enlarge it; never delete files in pg_wal")
-SHARED(DISK_LOW, MACHINE, NOTE, WARNING, "disk space", 0,
-    "the disk of {*setting} is {percent} % full, and a full one stops this node",
-    "enlarge it, or find out what fills it. WAL is kept for an archive_command that fails and for "
-    "slots that nobody reads: see pg_stat_archiver and pg_replication_slots")
+SHARED(DISK_LOW, MACHINE, WARNING, WARNING, "disk space", 0,
+    "the disk of {*setting} is {percent} % full, and a full one stops this node{outlook}",
+    "free disk space, or enlarge the disk; " CTL("check") " on a node lists the largest tables")
 SHARED(CERTIFICATE_UNREADABLE, MACHINE, NOTE, WRONG, "certificate", 0,
     "{*setting} cannot be read",
     "let PostgreSQL's user read the file, and see that it is a certificate in PEM format")

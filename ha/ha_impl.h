@@ -9,6 +9,7 @@
 #include "ha/findings/cause.h"
 #include "ha/ha.h"
 #include "ha/leave.h"
+#include "ha/member/space.h"
 #include "ha/member/suspension.h"
 #include "ha/outage.h"
 #include "ha/report/view.h"
@@ -93,6 +94,7 @@ struct ha_supply {
     struct turn turn;      /* Of such clones. */
     uint64_t clone_epoch;  /* In this epoch it is being cloned for this reason; 0: it is not. */
     bool is_copied;        /* The copy is there. It still has to start. */
+    bool is_for_space;     /* This clone began because of space.c. */
     uint32_t copy_count;   /* Clones for whatever reason since it last streamed, ... */
     uint64_t copied_ms;    /* ... when the last one ended, and whose primary was copied. */
     uint64_t copied_epoch;
@@ -419,6 +421,7 @@ struct ha {
     bool was_primary; /* Of the status; to start it as a standby does not change this. */
     struct ha_supply supply;
     struct ha_damage damage;
+    struct ha_space space;
     struct ha_cause cause;
     struct ha_surroundings surroundings;
     struct replay_pace pace;

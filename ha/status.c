@@ -282,6 +282,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
     text_copy_cut(status->why_unfit, sizeof status->why_unfit, ha->unfit.why);
     text_copy_cut(status->why_failed, sizeof status->why_failed, ha->why_failed);
     pause_report(ha, status);
+    space_report(ha, status);
     text_copy_cut(
         status->no_grant_reason, sizeof status->no_grant_reason, ha->leader.no_grant_reason);
     text_copy_cut(status->tags, sizeof status->tags, settings->tags);

@@ -14,6 +14,7 @@
 
 #include "base/text.h"
 #include "findings/finding.h"
+#include "findings/sizes.h"
 #include "pgfiles/position.h"
 
 #define PG_NAME_SIZE 64
@@ -301,6 +302,30 @@ struct pg_backups {
     struct pg_repository repositories[PG_REPOSITORIES]; /* The fields above are about the first. */
 };
 
+/* What a clone of this server would need, without WAL. */
+struct pg_clone_size {
+    uint64_t data_bytes; /* 0: it is not known. */
+    uint64_t tablespace_bytes;
+};
+
+/* The space for a clone once the tables and the WAL here are deleted. All 0: it is not known. */
+struct pg_clone_room {
+    uint64_t data_bytes;       /* Some segments of WAL are taken off. */
+    uint64_t tablespace_bytes; /* The least of all other volumes; UINT64_MAX: there is none. */
+    bool has_tablespace_beside_data; /* Also true if there is no other volume. */
+};
+
+/* Sizes are known only while a disk is low, or while pg_slots.wants_size asks for them. */
+struct pg_space {
+    bool is_full; /* It does not serve writes, and a volume has no space for WAL or tables. */
+    bool is_low;  /* As for the finding disk_low. */
+    bool was_full_at_crash; /* Its last crash was for lack of space. */
+    bool files_have_delay;  /* Its configuration files set recovery_min_apply_delay. */
+    struct sizes sizes;
+    struct pg_clone_size size;
+    struct pg_clone_room room;
+};
+
 struct pg_facts {
     enum pg_data data;
     enum pg_lost lost;
@@ -424,6 +449,7 @@ struct pg_facts {
     struct pg_position unarchived;
     char archive_gap[PG_WAL_NAME_SIZE]; /* The newest file that it has lost; "": none. */
     struct pg_backups backups;
+    struct pg_space space;
     bool archive_diverged;         /* The archive of the other site goes on without our last WAL. */
     char unreadable[PG_NAME_SIZE]; /* Of a primary; see files_find_unreadable(). */
     char overridden[80];           /* What ALTER SYSTEM has set and the cluster decides. */
@@ -701,6 +727,7 @@ struct pg_slot {
     uint64_t absent_ms; /* For how long the member is silent. See member_slots_ttl. */
     bool elsewhere;     /* Its member or reader does not stream from this server. */
     bool is_idle;       /* Its member says that it has no stream. */
+    bool is_full;       /* Its member lacks the disk space to follow. */
     uint64_t lsn;       /* On a standby the slot moves forward to here; 0: it does not move. */
 };
 
@@ -716,6 +743,7 @@ struct pg_slots {
     bool needs_feedback;  /* The copies of the primary's slots need hot_standby_feedback. */
     bool copies_ordinary; /* All members know pgctl/slot_care.h. */
     bool is_change_due;   /* A switchover waits, so new slots are copied at once. */
+    bool wants_size;      /* A member waits to hear pg_space.size. */
     /* The slot names of the members that never stream from this server, itself among them. */
     uint32_t slotless_count;
     char slotless[PG_STANDBYS_MAX][PG_NAME_SIZE];

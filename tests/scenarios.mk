@@ -53,12 +53,13 @@ e2e-pgbackrest: deps
 	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" PGBATON_BUILD=$(abspath $(OUT)) \
 		$(PYTHON) -m pytest -q -ra -n $(CORES) --dist loadfile tests/e2e/backup
 
-# The life of the shipped cluster, with a restore after each step: make life SEED=1 LAPS=3
+# The life of the shipped cluster, with a restore after each step, and its disasters: make life SEED=1 LAPS=3
+life: STORIES ?= $(addprefix tests/e2e/soak/,test_life.py life_full_disk.py life_offsite.py)
 life:
 	@$(call install_packages,build server check)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) SEED=$(SEED) LAPS=$(LAPS) tests/as-root.sh \
-		$(PYTHON) -m pytest -q -s tests/e2e/soak/test_life.py
+		$(PYTHON) -m pytest -q -s $(STORIES)
 
 # Take docs/status-page.png anew, from a real cluster.
 picture:

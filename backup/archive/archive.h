@@ -56,6 +56,7 @@ struct archive_facts {
     /* The room for WAL. */
     bool checkpoint_runs;   /* One that the daemon has asked for. */
     bool misses_member;     /* The daemon of another member is silent. */
+    bool has_full_member;   /* Another member lacks the disk space to follow. */
     bool is_full;           /* A full disk keeps PostgreSQL from working. */
     bool has_settled_files; /* The control file says where the next recovery begins. */
 

@@ -5,8 +5,8 @@
  *
  * WAL that can still be of use goes only at the last moment: when the room would not outlast a
  * checkpoint. That holds for the WAL of an archiver that makes progress, and for the WAL that a
- * primary keeps for a member that is down. From the time that the room is short, a finding says so,
- * and checkpoints free what they can. They also show how long the last one will take.
+ * primary keeps for a member that is down or full. From the time that the room is short, a finding
+ * says so, and checkpoints free what they can. They also show how long the last one will take.
  *
  * WAL that is of no such use goes as soon as the room is short.
  */
@@ -164,10 +164,23 @@ static void judge_waiting(
     }
 }
 
+/* The oldest slot of a member that cannot stream. */
+static const struct room_slot *members_slot(const struct room_look *look)
+{
+    return look->full_slot.lsn < look->down_slot.lsn ? &look->full_slot : &look->down_slot;
+}
+
 /* The member loses its WAL only if that at least doubles the room. */
 static bool saves_server(const struct room_look *look, uint64_t end_lsn)
 {
-    return end_lsn - look->down_slot.lsn >= u64_max(look->room_bytes, look->segment_bytes);
+    return end_lsn - members_slot(look)->lsn >= u64_max(look->room_bytes, look->segment_bytes);
+}
+
+/* A member whose disk is full cannot take its WAL, so that needs no permission. */
+static bool may_move_slot(const struct archive_facts *facts, const struct room_look *look)
+{
+    return archive_allows_gap(facts) ||
+           (members_slot(look) == &look->full_slot && !facts->is_paused);
 }
 
 /* A replica cannot force a checkpoint, and the member gets its WAL from the primary. So a replica
@@ -181,12 +194,12 @@ static void judge_member(
     struct archive_task move = {
         .lane = ARCHIVE_LANE_OVERFLOW, .kind = ARCHIVE_MOVE_SLOT, .end_lsn = end_lsn};
 
-    tell_shortage(turn, FINDING_DOWN_MEMBER_KEEPS_WAL, look->down_slot.name);
-    if (!archive_allows_gap(turn->facts) || !saves_server(look, end_lsn)) {
+    tell_shortage(turn, FINDING_DOWN_MEMBER_KEEPS_WAL, members_slot(look)->name);
+    if (!may_move_slot(turn->facts, look) || !saves_server(look, end_lsn)) {
         return;
     }
     if (shortage.is_last || (shortage.is_short && !is_of_use)) {
-        text_copy_cut(move.slot, sizeof move.slot, look->down_slot.name);
+        text_copy_cut(move.slot, sizeof move.slot, members_slot(look)->name);
         archive_begin(turn, move);
     } else if (turn->facts->is_primary) {
         prepare_last_moment(overflow, look, shortage);
@@ -214,7 +227,7 @@ static void judge(const struct archive_turn *turn, const struct room_look *look)
     } else if (is_primary && is_worthwhile(look, look->waiting_lsn, waiting_end_lsn)) {
         judge_waiting(turn, look, shortage, waiting_end_lsn);
     } else if (
-        is_worthwhile(look, look->down_slot.lsn, needed_lsn) &&
+        is_worthwhile(look, members_slot(look)->lsn, needed_lsn) &&
         (!is_held_by_slot || saves_server(look, needed_lsn))) {
         judge_member(turn, look, shortage, needed_lsn);
     } else if (is_held_by_slot) {
@@ -232,6 +245,9 @@ static bool may_pile_up(const struct archive_turn *turn)
     const struct archive_facts *facts = turn->facts;
     const uint64_t few_bytes = (uint64_t)FEW_SEGMENTS * facts->shape.segment_bytes;
 
+    if (facts->has_full_member) {
+        return facts->shape.segment_bytes != 0;
+    }
     return facts->has_auto_backup && facts->shape.segment_bytes != 0 &&
            (facts->misses_member ||
             (facts->is_primary &&
@@ -256,7 +272,7 @@ static void take_look(const struct archive_turn *turn, const struct room_look *l
 
     overflow->failure_count = 0;
     room_trend_add(&overflow->trend, look, turn->now_ms);
-    overflow->has_moved_slot = overflow->has_moved_slot && look->down_slot.lsn != UINT64_MAX;
+    overflow->has_moved_slot = overflow->has_moved_slot && members_slot(look)->lsn != UINT64_MAX;
     judge(turn, look);
 }
 
@@ -275,8 +291,8 @@ static void end_move(
     }
     archive_say(
         turn, ARCHIVE_LOG_WARNING,
-        "%s, so the slot \"%s\" gives up the WAL that it kept for a member that is down, and that "
-        "member may need reinit",
+        "%s, so the slot \"%s\" gives up the WAL that it kept for a member that is down or full, "
+        "and that member may need reinit",
         why, slot);
     if (!turn->archive->overflow.has_moved_slot) {
         archive_say(

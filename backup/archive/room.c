@@ -28,18 +28,27 @@ void room_look_begin(
         .written_lsn = written_lsn,
         .kept_lsn = written_lsn - u64_min(keep_bytes, written_lsn),
         .down_slot.lsn = UINT64_MAX,
+        .full_slot.lsn = UINT64_MAX,
         .slot.lsn = UINT64_MAX,
     };
 }
 
-void room_look_add_slot(struct room_look *look, const char *name, uint64_t lsn, bool is_down)
+static void keep_older(struct room_slot *oldest, const char *name, uint64_t lsn)
 {
-    struct room_slot *oldest = is_down ? &look->down_slot : &look->slot;
-
     if (lsn < oldest->lsn) {
         oldest->lsn = lsn;
         text_copy_cut(oldest->name, sizeof oldest->name, name);
     }
+}
+
+void room_look_add_slot(struct room_look *look, const char *name, uint64_t lsn, bool is_down)
+{
+    keep_older(is_down ? &look->down_slot : &look->slot, name, lsn);
+}
+
+void room_look_add_full_slot(struct room_look *look, const char *name, uint64_t lsn)
+{
+    keep_older(&look->full_slot, name, lsn);
 }
 
 void room_look_set_volume(struct room_look *look, uint64_t total_bytes, uint64_t free_bytes)
@@ -51,7 +60,8 @@ void room_look_set_volume(struct room_look *look, uint64_t total_bytes, uint64_t
 
 uint64_t room_kept_lsn(const struct room_look *look)
 {
-    const uint64_t lsn = u64_min(look->kept_lsn, u64_min(look->slot.lsn, look->down_slot.lsn));
+    const uint64_t members_lsn = u64_min(look->down_slot.lsn, look->full_slot.lsn);
+    const uint64_t lsn = u64_min(look->kept_lsn, u64_min(look->slot.lsn, members_lsn));
 
     return lsn - lsn % look->segment_bytes;
 }

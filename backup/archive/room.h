@@ -18,6 +18,7 @@ struct room_look {
     uint64_t cycle_bytes;       /* max_wal_size. The caller sets it. */
     uint64_t kept_lsn;          /* wal_keep_size or recovery keeps all WAL from here on. */
     struct room_slot down_slot; /* The oldest slot of a member that is down. */
+    struct room_slot full_slot; /* The same for a member whose disk is full. */
     struct room_slot slot;      /* The oldest of the other slots. */
 
     uint64_t total_bytes; /* 0: the volume does not tell. */
@@ -38,6 +39,8 @@ void room_look_begin(
     struct room_look *look, uint32_t segment_bytes, uint64_t written_lsn, uint64_t keep_bytes);
 /* `is_down`: the slot has no reader, and the daemon keeps it only for a member that is silent. */
 void room_look_add_slot(struct room_look *look, const char *name, uint64_t lsn, bool is_down);
+/* The same for a slot that is kept only for a member whose disk is full. */
+void room_look_add_full_slot(struct room_look *look, const char *name, uint64_t lsn);
 void room_look_set_volume(struct room_look *look, uint64_t total_bytes, uint64_t free_bytes);
 /* The oldest segment comes first. */
 void room_look_add_segment(struct room_look *look, uint64_t begin_lsn, bool waits);

@@ -13,6 +13,7 @@ static void read_disks(const struct node *item, struct machine *machine)
         disk->free_bytes = member_number(item, "free_bytes");
         disk->size_bytes = member_number(item, "size_bytes");
         text_copy_cut(disk->error, sizeof disk->error, member_field(item, "error"));
+        text_copy_cut(disk->outlook, sizeof disk->outlook, member_field(item, "outlook"));
     }
 }
 

@@ -349,10 +349,26 @@ static void look_for_missing_program(const struct this_node_programs *programs, 
     }
 }
 
+static bool has_low_disk(const struct look *look)
+{
+    bool is_low = false;
+
+    for (uint32_t i = 0; i < look->member_count; i++) {
+        const struct node *state = look->members[i].state;
+        struct machine machine;
+
+        check_read_machine(state == NULL ? NULL : tree_child(state, "machine"), &machine);
+        for (uint32_t k = 0; k < machine.disk_count; k++) {
+            is_low |= machine_judge_disk(&machine.disks[k]) != MACHINE_ROOM_ENOUGH;
+        }
+    }
+    return is_low;
+}
+
 /* A replica proves only that it can follow the present primary. */
 static void ask_server(
     struct check *check, const struct conf *conf, const struct node *view,
-    const struct check_member *member)
+    const struct check_member *member, bool names_tables)
 {
     const struct node *postgresql = tree_child(member->state, "postgresql");
     const struct node *entry = member_find(view, member->name);
@@ -379,6 +395,9 @@ static void ask_server(
     }
     if (member_is_leader(entry) && conf->postgresql.superuser.password != NULL) {
         here_ask_databases(conf, &server, member->name, check);
+        if (names_tables) {
+            here_ask_tables(conf, &server, member->name, check);
+        }
     }
 }
 
@@ -537,7 +556,7 @@ static void look_at_all(struct look *look, const char *name)
         look_at_other_site(look, &file, view);
         take_logins_in_effect(&file, look->config);
         for (uint32_t i = 0; i < look->member_count && view != NULL; i++) {
-            ask_server(&look->check, &file.conf, view, &look->members[i]);
+            ask_server(&look->check, &file.conf, view, &look->members[i], has_low_disk(look));
         }
         conf_unload(&file);
     }

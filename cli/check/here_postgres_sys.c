@@ -9,6 +9,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/number.h"
+#include "cli/check/here_tables_sys.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/server_sys.h"
 #include "findings/collect/databases.h"
@@ -102,6 +103,15 @@ void here_ask_databases(
         }
     }
     sql_pq_destroy(pq);
+}
+
+void here_ask_tables(
+    const struct conf *conf, const struct here_server *server, const char *member,
+    struct check *check)
+{
+    const struct server_login login = login_at(conf, server, &conf->postgresql.superuser);
+
+    here_name_largest_tables(&login, member, check);
 }
 
 /* --- PgBouncer. --- */

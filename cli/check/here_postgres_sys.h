@@ -25,6 +25,11 @@ struct here_server {
 void here_try_login(
     const struct conf *conf, const struct here_server *server, struct here_login *login);
 
+/* Asks the primary for its largest tables; see here_tables_sys.h. */
+void here_ask_tables(
+    const struct conf *conf, const struct here_server *server, const char *member,
+    struct check *check);
+
 /* Asks the primary what findings/collect/databases.h wants to know, and adds the lines. Nothing is
  * said if it does not answer, because other lines tell that. */
 void here_ask_databases(

@@ -37,15 +37,19 @@ uint64_t machine_days_left(const struct machine_certificate *certificate, uint64
 
 static void collect_disk(const struct machine_disk *disk, struct findings *found)
 {
+    char outlook[MACHINE_OUTLOOK_SIZE + 2];
+
+    text_print(
+        outlook, sizeof outlook, "%s%s", disk->outlook[0] != '\0' ? "; " : "", disk->outlook);
     if (disk->error[0] != '\0') {
         findings_add(found, FINDING_DISK_UNWRITABLE, disk->setting, disk->error);
     }
     if (machine_judge_disk(disk) == MACHINE_ROOM_CRITICAL) {
-        findings_add(found, FINDING_DISK_NEARLY_FULL, disk->setting);
+        findings_add(found, FINDING_DISK_NEARLY_FULL, disk->setting, outlook);
     } else if (machine_judge_disk(disk) == MACHINE_ROOM_LOW) {
         findings_add(
             found, FINDING_DISK_LOW, disk->setting,
-            finding_number((uint64_t)(100 - percent_free(disk))));
+            finding_number((uint64_t)(100 - percent_free(disk))), outlook);
     }
 }
 

@@ -20,12 +20,14 @@
 #define MACHINE_PATH_SIZE        1024
 #define MACHINE_LIBC_SIZE        32
 #define MACHINE_ERROR_SIZE       48
+#define MACHINE_OUTLOOK_SIZE     160
 
 struct machine_disk {
     char setting[MACHINE_SETTING_SIZE]; /* "postgresql.data_dir": whose disk it is. */
     uint64_t free_bytes;
     uint64_t size_bytes;
-    char error[MACHINE_ERROR_SIZE]; /* Why nothing can be written there; "" if it can. */
+    char error[MACHINE_ERROR_SIZE];     /* Why nothing can be written there; "" if it can. */
+    char outlook[MACHINE_OUTLOOK_SIZE]; /* See growth_describe(). Only a daemon knows it. */
 };
 
 enum machine_room {
@@ -70,7 +72,8 @@ struct machine {
     enum machine_watchdog watchdog;
     uint32_t disk_count;
     struct machine_disk disks[MACHINE_DISKS_MAX]; /* Each disk once. */
-    uint32_t wal_disk; /* Which of them has pg_wal. Only the daemon itself knows it. */
+    uint32_t wal_disk;  /* Which of them has pg_wal. Only the daemon itself knows it. */
+    uint32_t data_disk; /* The same for the data directory. */
     uint32_t certificate_count;
     struct machine_certificate certificates[MACHINE_CERTIFICATES_MAX];
 };

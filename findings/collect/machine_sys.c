@@ -62,6 +62,9 @@ static void look_at_disks(const struct machine_places *places, bool writes, stru
             place++;
         }
         machine->wal_disk = place; /* pg_wal is the last of the directories. */
+        if (text_equal(places->dirs[i].setting, "postgresql.data_dir")) {
+            machine->data_disk = place;
+        }
         if (place == machine->disk_count) {
             memcpy(disk->setting, places->dirs[i].setting, sizeof disk->setting);
             /* What root keeps for itself is no use to PostgreSQL. */

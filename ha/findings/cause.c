@@ -57,6 +57,12 @@ void collect_cause(const struct ha *ha, struct findings *found)
         findings_add(found, FINDING_CLONE_FAILS, ha->why_failed);
     } else if (fails_again(ha, PG_ACTION_START_STANDBY, 2)) {
         findings_add(found, FINDING_STANDBY_START_FAILS, ha->why_failed);
+    } else if (has_died && ha->facts.space.was_full_at_crash) {
+        struct finding one;
+
+        finding_make(&one, FINDING_SERVER_CRASHED, "it ran out of disk space");
+        one.traits |= FINDING_CAUSE;
+        findings_put(found, &one);
     } else if (has_died && cause->signal != 0) {
         findings_add(found, FINDING_SERVER_KILLED, finding_number((uint64_t)cause->signal));
     } else if (has_died) {

@@ -56,6 +56,16 @@ static void collect_limits(const struct pg_use uses[PG_USE_KINDS], struct findin
     }
 }
 
+static bool is_slot_of_member(const struct ha *ha, const char *name)
+{
+    for (uint32_t i = 0; i < ha->slots.count; i++) {
+        if (ha->slots.items[i].node != 0 && text_equal(ha->slots.items[i].name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void collect_wal_disk(const struct ha *ha, struct findings *found)
 {
     const struct ha_surroundings *around = &ha->surroundings;
@@ -66,9 +76,13 @@ static void collect_wal_disk(const struct ha *ha, struct findings *found)
 
     if (ha->facts.writable && slot->used >= PG_SLOT_TOLD_BYTES &&
         (slot->used >= SLOT_MAX_BYTES || (knows_disk && slot->used >= part_bytes))) {
-        findings_add(
-            found, FINDING_SLOT_FORGOTTEN, slot->name, finding_bytes(slot->used),
-            knows_disk ? finding_bytes(around->wal_free_bytes) : "an unknown amount");
+        if (!is_slot_of_member(ha, slot->name)) {
+            findings_add(
+                found, FINDING_SLOT_FORGOTTEN, slot->name, finding_bytes(slot->used),
+                knows_disk ? finding_bytes(around->wal_free_bytes) : "an unknown amount");
+        } else if (!findings_find(found, FINDING_DOWN_MEMBER_KEEPS_WAL, NULL)) {
+            findings_add(found, FINDING_DOWN_MEMBER_KEEPS_WAL, slot->name);
+        }
     }
     if (ha->facts.wal_lacks_room && ha->facts.run == PG_RUN_UP) {
         findings_add(found, FINDING_WAL_VOLUME_NEARLY_FULL);

@@ -3,6 +3,7 @@
  */
 #include "base/time.h"
 #include "base/when.h"
+#include "base/words.h"
 #include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/member/member.h"
@@ -61,6 +62,16 @@ static void collect_data(const struct ha *ha, struct findings *found)
         (supply_why_held_back(ha, PG_ACTION_CLONE) != NULL ||
          ha->actions.failed_kind == PG_ACTION_CLONE)) {
         findings_add(found, FINDING_CLONE_HELD_BACK, ha->why_failed);
+    }
+    if (space_explain(ha) != NULL) {
+        char why[PG_TEXT_SIZE];
+
+        text_print(
+            why, sizeof why,
+            "it lacks disk space, and is not cloned automatically, because %s; `" WORDS_REINIT
+            "` clones it anyway",
+            space_explain(ha));
+        findings_add(found, FINDING_CLONE_HELD_BACK, why);
     }
     if (ha->cluster.phase == CLUSTER_REVOKED && datadir_has(ha, FLAW_REWIND_ONLY)) {
         findings_add(found, FINDING_WAL_FORKED);

@@ -153,7 +153,11 @@ void supply_clone_ended(struct ha *ha, bool succeeded);
  * longer each time. */
 void supply_note_copy(struct ha *ha);
 bool supply_may_copy(const struct ha *ha);
-/* True if two other nodes of this cluster run with whole data. */
+/* True if this other node is the running primary, or streams from it. */
+bool supply_runs_with_whole_data(const struct ha *ha, uint64_t node);
+/* The reason of this clone for the log; `otherwise` unless it is for lack of disk space. */
+const char *supply_why_cloned(const struct ha *ha, const char *otherwise);
+/* True if a clone may delete the files first: two other nodes of this cluster have whole data. */
 bool supply_has_spare_copies(const struct ha *ha);
 /* Why a rewind or clone that nobody has asked for has to wait; NULL: it may begin. */
 const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind);

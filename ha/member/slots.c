@@ -68,6 +68,7 @@ static void list_slots(const struct ha *ha, struct pg_slots *slots)
         slot->is_idle = status != NULL && !status->streaming && !status->shut_out &&
                         (status->run == PG_RUN_UP || status->run == PG_RUN_STOPPED) &&
                         ha_fresh_status(ha, member->id) != NULL;
+        slot->is_full = status != NULL && status->lacks_space; /* A full disk may end its daemon. */
         slot->absent_ms = absent_ms(ha, member);
         slot->lsn = status == NULL ? 0 : status->position.lsn;
     }
@@ -134,18 +135,20 @@ static void list_permanent(const char *places, struct pg_slots *slots)
 
 static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
 {
-    bool same =
-        a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
-        a->unarchived.lsn == b->unarchived.lsn && text_equal(a->archive_gap, b->archive_gap) &&
-        a->primary == b->primary && a->is_primary_away == b->is_primary_away &&
-        a->needs_no_copies == b->needs_no_copies && a->failover_slots == b->failover_slots &&
-        a->needs_feedback == b->needs_feedback && a->copies_ordinary == b->copies_ordinary &&
-        a->is_change_due == b->is_change_due && a->slotless_count == b->slotless_count;
+    bool same = a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
+                a->unarchived.lsn == b->unarchived.lsn &&
+                text_equal(a->archive_gap, b->archive_gap) && a->primary == b->primary &&
+                a->is_primary_away == b->is_primary_away &&
+                a->needs_no_copies == b->needs_no_copies &&
+                a->failover_slots == b->failover_slots && a->needs_feedback == b->needs_feedback &&
+                a->copies_ordinary == b->copies_ordinary && a->is_change_due == b->is_change_due &&
+                a->wants_size == b->wants_size && a->slotless_count == b->slotless_count;
 
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
                a->items[i].elsewhere == b->items[i].elsewhere &&
                a->items[i].is_idle == b->items[i].is_idle &&
+               a->items[i].is_full == b->items[i].is_full &&
                text_equal(a->items[i].name, b->items[i].name);
     }
     return same;
@@ -179,6 +182,7 @@ void slots_tick(struct ha *ha)
         primary != NULL && primary->failover_slots != 0 && !primary->slots_spare_feedback;
     slots.copies_ordinary = leader_all_have_level(ha, CLUSTER_LEVEL_SAFE_DEFAULTS);
     slots.is_change_due = request_is_due(ha);
+    slots.wants_size = space_is_size_wanted(ha);
     if (primary != NULL && !ha->settings.nofailover) {
         list_permanent(primary->permanent_slots, &slots);
     }

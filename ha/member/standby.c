@@ -276,7 +276,7 @@ static void carry_out(struct ha *ha, enum rejoin_plan plan, const struct pg_upst
         return;
     case REJOIN_STEP_RECLONE:
         supply_begin_clone(ha);
-        rebuild(ha, PG_ACTION_CLONE, primary, why);
+        rebuild(ha, PG_ACTION_CLONE, primary, supply_why_cloned(ha, why));
         return;
     case REJOIN_STEP_STAY:
         stay_diverged(ha, plan);
@@ -354,7 +354,9 @@ static const char *why_clone(const struct ha *ha)
     if (datadir_has(ha, FLAW_UNUSED_INITDB)) {
         return datadir_explain(ha, FLAW_UNUSED_INITDB);
     }
-    return supply_needs_copy(ha) ? rejoin_plan_why(REJOIN_PLAN_RECLONE_NO_WAL) : NULL;
+    return supply_needs_copy(ha)
+               ? supply_why_cloned(ha, rejoin_plan_why(REJOIN_PLAN_RECLONE_NO_WAL))
+               : NULL;
 }
 
 /* It is not stopped if it would not start again. A trial that hangs proves nothing. And one that

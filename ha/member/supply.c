@@ -10,7 +10,7 @@
  * holds nothing that the primary lacks, so it is cloned without being asked. One node at a time
  * does it: the copy loads the primary, and the others still serve and may still take over. A node
  * that fails or needs the next copy soon waits longer each time. The same goes for a replica whose
- * files are damaged, see damage.c.
+ * files are damaged, see damage.c, or whose disk stays full, see space.c.
  *
  * No clone that nobody has asked for begins in a pause. It keeps the old files until the new ones
  * are whole. If it cannot, it begins only while two other nodes run with whole data.
@@ -78,7 +78,7 @@ static uint64_t pause_left_ms(const struct ha *ha)
 }
 
 /* A replica that streams is on the line of the primary, and lacks no WAL for ever. */
-static bool runs_with_whole_data(const struct ha *ha, uint64_t node)
+bool supply_runs_with_whole_data(const struct ha *ha, uint64_t node)
 {
     const struct ha_status *status = ha_fresh_status(ha, node);
 
@@ -89,6 +89,14 @@ static bool runs_with_whole_data(const struct ha *ha, uint64_t node)
             (status->streaming && status->follows_epoch == ha->cluster.epoch));
 }
 
+/* A stop makes the server forget why it was stuck, but all else is checked until the files go. */
+static bool is_cloned_for_space(const struct ha *ha)
+{
+    const bool has_begun = supply_needs_copy(ha) && ha->supply.is_for_space;
+
+    return (has_begun || space_is_overdue(ha)) && space_why_kept(ha) == NULL;
+}
+
 bool supply_has_spare_copies(const struct ha *ha)
 {
     uint32_t count = 0;
@@ -96,9 +104,9 @@ bool supply_has_spare_copies(const struct ha *ha)
     for (uint32_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         const uint64_t id = ha->cluster.members[i].id;
 
-        count += id != 0 && id != ha->self && runs_with_whole_data(ha, id) ? 1 : 0;
+        count += id != 0 && id != ha->self && supply_runs_with_whole_data(ha, id) ? 1 : 0;
     }
-    return count >= SPARE_COPIES;
+    return count >= SPARE_COPIES || is_cloned_for_space(ha);
 }
 
 const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
@@ -142,7 +150,9 @@ bool supply_holds_back(struct ha *ha, enum pg_action_kind kind)
 
 static bool needs_clone(const struct ha *ha)
 {
-    return (lacks_wal_for_ever(ha) || damage_is_found(ha)) && ha->dynamic.clone_without_wal;
+    return ((lacks_wal_for_ever(ha) && !space_forbids_clone(ha)) || damage_is_found(ha) ||
+            is_cloned_for_space(ha)) &&
+           ha->dynamic.clone_without_wal;
 }
 
 static bool wants_clone(const struct ha *ha)
@@ -163,6 +173,8 @@ static void explain(struct ha *ha)
     text_add(&text, "the primary has removed WAL that it needs; ");
     if (!ha->dynamic.clone_without_wal) {
         text_add(&text, "`pgbatonctl reinit` rebuilds the node");
+    } else if (space_forbids_clone(ha)) {
+        text_add(&text, "it ran out of disk space, and is not cloned automatically");
     } else if (pause_left_ms(ha) > 0) {
         text_addf(
             &text,
@@ -180,6 +192,10 @@ static bool is_clone_over(const struct ha *ha)
     if (!supply->is_copied && ha->action.kind != PG_ACTION_CLONE &&
         supply_why_held_back(ha, PG_ACTION_CLONE) != NULL) {
         return true; /* Things have changed while its server stopped. */
+    }
+    if (!supply->is_copied && ha->action.kind != PG_ACTION_CLONE && supply->is_for_space &&
+        space_why_kept(ha) != NULL) {
+        return true;
     }
     /* The next primary may still have what the last one has removed. */
     return supply->clone_epoch != ha->cluster.epoch ||
@@ -248,6 +264,7 @@ void supply_tick(struct ha *ha)
     if (damage_holds(ha) || ha->facts.writable) { /* What serves as the primary was a good copy. */
         supply->copy_count = 0;
     }
+    space_tick(ha, lacks_wal_for_ever(ha));
     explain(ha);
     time_watch(&supply->turn.wish_ms, wants_clone(ha), ha->now_ms);
     if (is_clone_over(ha)) {
@@ -325,8 +342,15 @@ void supply_begin_clone(struct ha *ha)
         supply->turn.count = 0;
     }
     turn_begin(&supply->turn, ha->now_ms);
+    supply->is_for_space = is_cloned_for_space(ha);
     supply->clone_epoch = ha->cluster.epoch;
     supply->is_copied = false;
+}
+
+const char *supply_why_cloned(const struct ha *ha, const char *otherwise)
+{
+    return ha->supply.is_for_space ? "it has had no disk space to replay WAL for five minutes"
+                                   : otherwise;
 }
 
 void supply_clone_ended(struct ha *ha, bool succeeded)

@@ -213,7 +213,10 @@ struct ha_status {
     bool restored;            /* See pg_record. */
     bool may_have_more;       /* I am being copied, or replay has not found the end of my WAL. */
     bool wants_clone;         /* The primary has removed WAL that I need, and I wait for my turn. */
-    uint64_t marker_epoch;    /* The newest epoch whose first commit is in my WAL. */
+    bool lacks_space;         /* My disk is too full to follow the primary, ... */
+    bool is_full_but_whole;   /* ... and nothing else is wrong with my data. */
+    struct pg_clone_size clone_size; /* As in struct pg_space. */
+    uint64_t marker_epoch;           /* The newest epoch whose first commit is in my WAL. */
     uint64_t follows_epoch;
     char progress[PG_TEXT_SIZE];
     uint64_t progressed_ago_ms;

@@ -56,6 +56,10 @@
     X(AT_ONCE, BOOL, "loss.unchecked", is_wal_unchecked)                                  \
     X(LATER, BOOL, "primary", was_primary)                                                \
     X(AT_ONCE, BOOL, "clone.wanted", wants_clone)                                         \
+    X(AT_ONCE, BOOL, "full", lacks_space)                                                 \
+    X(AT_ONCE, BOOL, "full.whole", is_full_but_whole)                                     \
+    X(LATER, UINT, "size.data", clone_size.data_bytes)                                    \
+    X(LATER, UINT, "size.tablespaces", clone_size.tablespace_bytes)                       \
     X(AT_ONCE, UINT, "marker", marker_epoch)                                              \
     X(AT_ONCE, UINT, "follows", follows_epoch)                                            \
     X(LATER, SENTENCE, "progress", progress)                                              \

@@ -142,17 +142,41 @@ bool ended_parse(const char *log, char why[PG_TEXT_SIZE])
     return false;
 }
 
-/* "server process (PID 4711) was terminated by signal 9: Killed" */
-struct ended_process ended_find_process(const char *log)
+/* What came before the server was last ready belongs to an earlier crash. */
+static const char *skip_to_last_start(const char *log)
 {
     static const char ready[] = "database system is ready to accept";
-    static const char before[] = "(PID ";
-    static const char between[] = ") was terminated by signal ";
-    struct ended_process process = {.signal = 0};
 
     for (const char *at = strstr(log, ready); at != NULL; at = strstr(&at[1], ready)) {
         log = at;
     }
+    return log;
+}
+
+/* A session that fails for lack of space ends with an ERROR, and the server runs on. */
+bool ended_lacks_space(const char *log)
+{
+    static const char panic[] = "PANIC:  ";
+
+    for (const char *at = strstr(skip_to_last_start(log), panic); at != NULL;
+         at = strstr(&at[1], panic)) {
+        const char *words = strstr(at, "No space left on device");
+
+        if (words != NULL && words < at + strcspn(at, "\n")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* "server process (PID 4711) was terminated by signal 9: Killed" */
+struct ended_process ended_find_process(const char *log)
+{
+    static const char before[] = "(PID ";
+    static const char between[] = ") was terminated by signal ";
+    struct ended_process process = {.signal = 0};
+
+    log = skip_to_last_start(log);
     for (const char *at = strstr(log, before); at != NULL; at = strstr(&at[1], before)) {
         char *rest = NULL;
         const long pid = strtol(&at[strlen(before)], &rest, 10);

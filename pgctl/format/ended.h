@@ -38,4 +38,7 @@ struct ended_process {
  * but only English messages are understood. */
 struct ended_process ended_find_process(const char *log);
 
+/* True if a process has panicked on a full disk since the server was last ready. */
+bool ended_lacks_space(const char *log);
+
 #endif

@@ -40,6 +40,7 @@
 #include "pgctl/local/monitor/health/libraries_uv.h"
 #include "pgctl/local/monitor/health/logins_refused_uv.h"
 #include "pgctl/local/monitor/health/probe_uv.h"
+#include "pgctl/local/monitor/health/space_uv.h"
 #include "pgctl/local/monitor/replication/checkpoint_uv.h"
 #include "pgctl/local/monitor/replication/missing_uv.h"
 #include "pgctl/local/monitor/replication/mute_standby_uv.h"
@@ -562,6 +563,7 @@ void watch_on_tick(uv_timer_t *timer)
     judge_watchdog(local);
     watch_mark_left_behind(local);
     room_watch(local);
+    space_watch(local);
     archive_on_tick(local);
     make_room_tick(local);
     if (local->status.server_pid != 0) {

@@ -72,7 +72,11 @@ static void measure(bool is_full, struct room_look *look)
     room_look_begin(
         look, SEGMENT, is_full ? node.redo_lsn : node.facts.position.lsn, is_full ? 0 : KEEP_BYTES);
     room_look_add_slot(look, "mine", node.users_slot_lsn, false);
-    room_look_add_slot(look, "n3", is_full ? NO_SLOT : node.down_slot_lsn, true);
+    if (node.facts.has_full_member && !node.facts.misses_member) {
+        room_look_add_full_slot(look, "n3", is_full ? NO_SLOT : node.down_slot_lsn);
+    } else {
+        room_look_add_slot(look, "n3", is_full ? NO_SLOT : node.down_slot_lsn, true);
+    }
     room_look_set_volume(look, node.total_bytes, free_bytes());
     for (uint64_t i = 0; i < segment_count(); i++) {
         if (node.segments[i] != ABSENT) {
@@ -416,6 +420,40 @@ static void test_that_slot_stays_without_the_key(void **state)
     assert_int_equal(node.move_room_bytes + node.checkpoint_count, 0);
 }
 
+static void fill_a_member(void)
+{
+    lose_a_member();
+    node.archived_per_second = 100 * MB;
+    node.facts.has_full_member = true;
+    node.facts.misses_member = node.facts.has_auto_backup = node.facts.allows_gap = false;
+}
+
+static void test_the_slot_of_a_full_member_goes_even_without_backups(void **state)
+{
+    (void)state;
+    fill_a_member();
+    live(120);
+    assert_told(FINDING_DOWN_MEMBER_KEEPS_WAL, "n3");
+    assert_int_equal(node.move_room_bytes, 0);
+    live(1000);
+    assert_false(node.has_crashed);
+    assert_in_range(node.move_room_bytes, 256 * MB, 400 * MB);
+}
+
+static void test_a_full_member_costs_no_wal_in_a_pause_or_of_others(void **state)
+{
+    fill_a_member();
+    node.facts.is_paused = true;
+    live(1000);
+    assert_int_equal(node.move_room_bytes, 0);
+    (void)reset(state);
+    fill_a_member();
+    node.facts.misses_member = true; /* The slot is of a member that is only down. */
+    node.archived_per_second = 0;
+    live(1000);
+    assert_int_equal(node.move_room_bytes + node.gap_room_bytes, 0);
+}
+
 static void test_that_slot_stays_if_tables_take_the_room(void **state)
 {
     (void)state;
@@ -480,6 +518,8 @@ int main(void)
         cmocka_unit_test_setup(test_that_slot_goes_on_a_primary_that_begins_without_room, reset),
         cmocka_unit_test_setup(test_that_slot_costs_a_sound_archive_nothing, reset),
         cmocka_unit_test_setup(test_that_slot_stays_without_the_key, reset),
+        cmocka_unit_test_setup(test_the_slot_of_a_full_member_goes_even_without_backups, reset),
+        cmocka_unit_test_setup(test_a_full_member_costs_no_wal_in_a_pause_or_of_others, reset),
         cmocka_unit_test_setup(test_that_slot_stays_if_tables_take_the_room, reset),
         cmocka_unit_test_setup(
             test_a_replica_lets_that_slot_go_while_its_restartpoint_has_time, reset),

@@ -778,7 +778,7 @@ static void test_an_accepted_finding_is_a_note_unless_clients_are_not_served(voi
 
     begin(fixture);
     check_find(&fixture->check, "machine", "n1", FINDING_WATCHDOG_MISSING);
-    check_find(&fixture->check, "machine", "n1", FINDING_DISK_LOW, "pg_wal", "90");
+    check_find(&fixture->check, "machine", "n1", FINDING_DISK_LOW, "pg_wal", "90", "");
     check_find(&fixture->check, "HAProxy", "", FINDING_HEALTH_CHECKS_FIND_NONE);
     check_accept(
         &fixture->check, parse_changed(

@@ -294,6 +294,9 @@ static void some_status(struct ha_status *status)
     status->was_primary = some_bool();
     status->may_fetch = some_bool();
     status->wants_clone = some_bool();
+    status->lacks_space = some_bool();
+    status->is_full_but_whole = some_bool();
+    status->clone_size = (struct pg_clone_size){some_u64(), some_u64()};
     status->marker_epoch = some_u64();
     status->follows_epoch = some_u64();
     some_text(status->progress, sizeof status->progress);
@@ -400,7 +403,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 34
 #define CLUSTER_PADDING 1022
-#define MESSAGE_PADDING 184
+#define MESSAGE_PADDING 198
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

@@ -96,9 +96,19 @@ static void test_only_a_signal_to_the_last_server_counts(void **state)
     assert_int_equal(ended_find_process("(PID 1) was terminated by signal 99999999999").signal, 0);
 }
 
+static void test_only_a_panic_of_the_last_server_blames_the_disk_space(void **state)
+{
+#define NO_SPACE "could not write to file \"pg_wal/xlogtemp.5\": No space left on device\n"
+    (void)state;
+    assert_true(ended_lacks_space(READY "PANIC:  " NO_SPACE KILLED));
+    assert_false(ended_lacks_space("PANIC:  " NO_SPACE READY KILLED));
+    assert_false(ended_lacks_space(READY "PANIC:  stuck spinlock\nERROR:  " NO_SPACE));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_a_panic_of_the_last_server_blames_the_disk_space),
         cmocka_unit_test(test_only_a_signal_to_the_last_server_counts),
         cmocka_unit_test(test_the_first_error_tells_whether_files_are_at_fault),
         cmocka_unit_test(test_replay_that_lacks_locks_names_the_setting),

@@ -20,6 +20,7 @@
 #include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_ballast_sys.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_copy_log_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
@@ -426,6 +427,7 @@ static enum status work_prepare(struct job *job, struct err *err)
 
     if (status == STATUS_OK) {
         look_up_listen(job->settings.conf);
+        files_release_ballast(&job->files, args->shape.segment_bytes);
         status = files_shut_dir(&job->files, err);
     }
     if (status == STATUS_OK) {

@@ -143,12 +143,17 @@ static void take_keepers(struct archive_work *work, const struct sql_result *ans
     for (uint32_t row = 0; row < answer->row_count; row++) {
         const char *name = sql_cell(answer, row, COLUMN_SLOT);
         uint64_t lsn = 0;
+        bool is_unread;
 
-        if (name != NULL && pg_lsn_parse(sql_cell(answer, row, COLUMN_SLOT_LSN), &lsn)) {
+        if (name == NULL || !pg_lsn_parse(sql_cell(answer, row, COLUMN_SLOT_LSN), &lsn)) {
+            continue;
+        }
+        is_unread = text_equal(sql_cell(answer, row, COLUMN_IS_UNREAD), "t");
+        if (is_unread && slots_is_of_full_member(local, name)) {
+            room_look_add_full_slot(&look, name, lsn);
+        } else {
             room_look_add_slot(
-                &look, name, lsn,
-                text_equal(sql_cell(answer, row, COLUMN_IS_UNREAD), "t") &&
-                    slots_is_of_silent_member(local, name));
+                &look, name, lsn, is_unread && slots_is_of_silent_member(local, name));
         }
     }
     submit(work, look);

@@ -100,6 +100,7 @@ static struct archive_facts find_facts(const struct local *local)
 
         .checkpoint_runs = local->checkpoint->sql != NULL,
         .misses_member = slots_misses_member(local),
+        .has_full_member = slots_has_full_member(local),
         .is_full = problem_stands(local, TOPIC_ROOM),
         .has_settled_files = has_settled_files(local),
 

@@ -701,12 +701,34 @@ bool slots_misses_member(const struct local *local)
     return false;
 }
 
+bool slots_has_full_member(const struct local *local)
+{
+    for (uint32_t i = 0; i < local->slots.count; i++) {
+        if (local->slots.items[i].is_full) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_only_for_member(const struct local *local, const char *name)
+{
+    return local->pg.use_slots && !slots_is_permanent(local, name) &&
+           !slots_is_ignored(local, name, NULL, NULL);
+}
+
 bool slots_is_of_silent_member(const struct local *local, const char *name)
 {
     const struct pg_slot *slot = slots_find(local, name);
 
-    return slot != NULL && slot->absent_ms != 0 && local->pg.use_slots &&
-           !slots_is_permanent(local, name) && !slots_is_ignored(local, name, NULL, NULL);
+    return slot != NULL && slot->absent_ms != 0 && is_only_for_member(local, name);
+}
+
+bool slots_is_of_full_member(const struct local *local, const char *name)
+{
+    const struct pg_slot *slot = slots_find(local, name);
+
+    return slot != NULL && slot->is_full && is_only_for_member(local, name);
 }
 
 void slots_take(struct local *local, const struct pg_slots *slots)

@@ -41,6 +41,10 @@ bool slots_is_ignored(
 
 /* True if the daemon of any member that has a slot here is silent. */
 bool slots_misses_member(const struct local *local);
+/* True if another member lacks the disk space to follow. */
+bool slots_has_full_member(const struct local *local);
+/* True if this slot is kept only for such a member. */
+bool slots_is_of_full_member(const struct local *local, const char *name);
 
 /* True if the daemon keeps this slot only for such a member. */
 bool slots_is_of_silent_member(const struct local *local, const char *name);

@@ -37,7 +37,7 @@ def test_a_full_disk_is_named(lab):
     replica = lab.replicas()[0]
     with full(lab.nodes[replica].home):
         lab.sql(lab.primary(), WAL, 40)
-        assert "make room" in assert_steady(lab, replica, "the disk of its pg_wal is full", 4)
+        assert "free disk space" in assert_steady(lab, replica, "the disk of its pg_wal is full", 4)
         assert "the disk of its pg_wal is full" in lab.ctl("list").stdout
     lab.wait_until_healthy()
 

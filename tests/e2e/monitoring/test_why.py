@@ -40,7 +40,7 @@ def test_a_full_disk_is_named(lab):
     replica = lab.replicas()[0]
     with full(lab.nodes[replica].home):
         lab.sql(lab.primary(), "SELECT pg_logical_emit_message(false, 'x', repeat('x', 40000000))")
-        wait_for_output(lab, "list", f"{replica}: the disk of its pg_wal is full: make room")
+        wait_for_output(lab, "list", f"{replica}: the disk of its pg_wal is full: free disk space")
 
 
 def test_replicas_that_lag_are_no_way_out(lab):

@@ -17,11 +17,13 @@
 #include "base/file_sys.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/files_ballast_sys.h"
 #include "pgctl/datadir/files_copy_log_sys.h"
 #include "pgctl/datadir/files_disk_sys.h"
 #include "pgctl/datadir/files_log_sys.h"
 #include "pgctl/format/ended.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/health/effects_uv.h"
 
 /* The postmaster gives its other processes five seconds to end. */
@@ -49,6 +51,7 @@ struct crash_args {
     struct ended_process process;
     uint64_t segment_bytes;
     const char *full;          /* The place that has no room; NULL: all have some. */
+    bool log_blames_space;     /* The crash itself may have freed space, as of temporary files. */
     char log[FILES_PATH_SIZE]; /* "": PostgreSQL has no file of its own. */
     struct files_copy_log copy;
 };
@@ -99,6 +102,9 @@ static enum status work_explain(struct job *job, struct err *err)
 
     ASSERT(end != NULL);
     args->full = files_find_full(&job->files, args->segment_bytes);
+    if (args->full == NULL && files_has_just_released_ballast(&job->files, args->segment_bytes)) {
+        args->full = "its data or its WAL";
+    }
     files_read_log_end(&job->files, args->log, end, LOG_BYTES);
     if (args->log[0] == '\0') {
         files_drain_log(&args->copy, end, LOG_BYTES);
@@ -106,6 +112,7 @@ static enum status work_explain(struct job *job, struct err *err)
     if (args->process.signal == 0) {
         args->process = ended_find_process(end);
     }
+    args->log_blames_space = ended_lacks_space(end);
     free(end);
     return work_count(job, err);
 }
@@ -139,8 +146,14 @@ static void after_explain(struct local *local, struct job *job)
     has_risen = crash->rose_ms != 0 && time_since(clock_boot_ms(), crash->rose_ms) < RECENT_MS;
     text_init(&text, sentence, sizeof sentence);
     /* A process that cannot write WAL aborts itself. The log may have had no room to say so. */
-    if (args->full != NULL && (process.signal == SIGABRT || (process.signal == 0 && !has_risen))) {
-        text_addf(&text, "PostgreSQL crashed, and the disk of %s was full", args->full);
+    local->facts.space.was_full_at_crash =
+        (args->full != NULL || args->log_blames_space) &&
+        (process.signal == SIGABRT || (process.signal == 0 && !has_risen));
+    local_flush(local);
+    if (local->facts.space.was_full_at_crash) {
+        text_addf(
+            &text, "PostgreSQL crashed, and the disk of %s was full",
+            args->full != NULL ? args->full : "its data or its WAL");
         act_log_crash(ACT_CRASH, args->epoch, sentence);
         return;
     }

@@ -1,0 +1,120 @@
+/* What disk_low says about the time that is left, and about what grows. */
+#include "findings/collect/growth.h"
+
+#include <string.h>
+
+#include "base/text.h"
+#include "tests/lib/test.h"
+
+#define MB (UINT64_C(1) << 20)
+
+static struct growth growth;
+static struct machine machine;
+static struct sizes sizes;
+static uint64_t now_ms;
+
+/* 12000 MB of 100000 are free. */
+static int set_up(void **state)
+{
+    (void)state;
+    growth = (struct growth){0};
+    machine = (struct machine){
+        .disk_count = 1,
+        .disks = {{"postgresql.data_dir", .free_bytes = 12000 * MB, .size_bytes = 100000 * MB}},
+    };
+    sizes = (struct sizes){.measured_ms = 0};
+    now_ms = 1000;
+    return 0;
+}
+
+/* Each look, five seconds after the last, finds `bytes` more in each kind of the mask. */
+static const char *grow(uint32_t kinds, uint64_t bytes, uint32_t looks)
+{
+    for (uint32_t i = 0; i < looks; i++) {
+        sizes.measured_ms = now_ms += 5000;
+        machine.disks[0].free_bytes -= bytes;
+        for (size_t kind = 0; kind < SIZE_KINDS; kind++) {
+            sizes.bytes[kind] += (kinds >> kind & 1) != 0 ? bytes : 0;
+        }
+        growth_describe(&growth, &machine, &sizes, now_ms);
+    }
+    return machine.disks[0].outlook;
+}
+
+static void test_each_cause_is_named(void **state)
+{
+    static const struct {
+        uint32_t kinds;
+        const char *cause;
+    } cases[] = {
+        {1U << SIZE_TABLES,                 "tables are growing"                                   },
+        {1U << SIZE_TEMPORARY,              "temporary files are growing"                          },
+        {1U << SIZE_LOGS,                   "PostgreSQL's log files are growing"                   },
+        {1U << SIZE_WAL,                    "WAL is growing"                                       },
+        {1U << SIZE_WAL | 1U << SIZE_QUEUE, "WAL is waiting for the archive"                       },
+        {1U << SIZE_WAL | 1U << SIZE_SLOT,  "a replication slot is keeping WAL"                    },
+        {0,                                 "files outside the database, such as logs, are growing"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char expected[MACHINE_OUTLOOK_SIZE];
+
+        (void)set_up(state);
+        text_print(
+            expected, sizeof expected,
+            "at the current rate it is full in about 19 minutes, because %s", cases[i].cause);
+        assert_string_equal(grow(cases[i].kinds, 50 * MB, 3), expected);
+    }
+}
+
+static void test_slow_growth_is_seen_over_an_hour(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        grow(1U << SIZE_TABLES, MB / 50, 1000),
+        "at the current rate it is full in about 34 days, because tables are growing");
+}
+
+static void test_a_runaway_statement_is_not_averaged_away(void **state)
+{
+    (void)state;
+    assert_string_equal(grow(0, 0, 1000), "");
+    assert_non_null(strstr(grow(1U << SIZE_TEMPORARY, 300 * MB, 30), "less than 2 minutes"));
+}
+
+static void test_wal_on_another_volume_is_not_blamed(void **state)
+{
+    (void)state;
+    machine.disk_count = 2;
+    machine.wal_disk = 1;
+    assert_non_null(strstr(grow(1U << SIZE_WAL, 50 * MB, 3), "outside the database"));
+}
+
+static void test_only_a_low_disk_has_an_outlook_and_the_finding_shows_it(void **state)
+{
+    struct findings found = {0};
+    struct finding one;
+
+    (void)state;
+    machine.disks[0].free_bytes = 15200 * MB;
+    assert_string_equal(grow(1U << SIZE_TABLES, 50 * MB, 3), "");
+    (void)grow(1U << SIZE_TABLES, 50 * MB, 3);
+    machine_collect(&machine, 0, &found);
+    assert_true(findings_find(&found, FINDING_DISK_LOW, &one));
+    assert_non_null(strstr(one.text, "stops this node; at the current rate it is full in about"));
+}
+
+#define TEST(name) cmocka_unit_test_setup(name, set_up)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_each_cause_is_named),
+        TEST(test_slow_growth_is_seen_over_an_hour),
+        TEST(test_a_runaway_statement_is_not_averaged_away),
+        TEST(test_wal_on_another_volume_is_not_blamed),
+        TEST(test_only_a_low_disk_has_an_outlook_and_the_finding_shows_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
