@@ -1,12 +1,12 @@
 #include "pgctl/os/logins_sys.h"
 
 #include <arpa/inet.h>
+#include <libmnl/libmnl.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -74,6 +74,14 @@ static void look(struct watched *watched)
     }
 }
 
+static int add_queue(const struct nlmsghdr *message, void *count)
+{
+    const struct inet_diag_msg *listener = mnl_nlmsg_get_payload(message);
+
+    *(uint32_t *)count += listener->idiag_rqueue;
+    return MNL_CB_OK;
+}
+
 /* The kernel answers at once, and the few sockets that listen at one port fit into one datagram. */
 static uint32_t count_unaccepted(uint8_t family, uint16_t port)
 {
@@ -90,11 +98,7 @@ static uint32_t count_unaccepted(uint8_t family, uint16_t port)
         .body.id.idiag_sport = htons(port),
     };
     const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    struct {
-        struct nlmsghdr head;
-        struct inet_diag_msg body;
-    } listener;
-    uint8_t answer[4096];
+    _Alignas(struct nlmsghdr) uint8_t answer[4096];
     uint32_t count = 0;
     ssize_t size = 0;
 
@@ -105,14 +109,8 @@ static uint32_t count_unaccepted(uint8_t family, uint16_t port)
         size = recv(fd, answer, sizeof answer, MSG_DONTWAIT);
     }
     (void)close(fd);
-    for (size_t at = 0; size > 0 && at + sizeof listener <= (size_t)size;
-         at += NLMSG_ALIGN(listener.head.nlmsg_len)) {
-        memcpy(&listener, &answer[at], sizeof listener);
-        if (listener.head.nlmsg_type != SOCK_DIAG_BY_FAMILY ||
-            listener.head.nlmsg_len < sizeof listener) {
-            break;
-        }
-        count += listener.body.idiag_rqueue;
+    if (size <= 0 || mnl_cb_run(answer, (size_t)size, 0, 0, add_queue, &count) == MNL_CB_ERROR) {
+        return 0;
     }
     return count;
 }

@@ -1,4 +1,7 @@
+#include <netinet/in.h>
+#include <poll.h>
 #include <signal.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -79,6 +82,26 @@ static void test_a_busy_postmaster_may_still_have_connections_to_accept(void **s
     assert_true(await(postmaster, postmaster, 300, UINT64_MAX) >= 300);
 }
 
+static void test_a_connection_that_is_not_accepted_counts_as_a_login(void **state)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct pollfd listener = {.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN};
+    const int client = socket(AF_INET, SOCK_STREAM, 0);
+    socklen_t size = sizeof address;
+
+    (void)state;
+    assert_int_equal(bind(listener.fd, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(getsockname(listener.fd, (struct sockaddr *)&address, &size), 0);
+    assert_int_equal(listen(listener.fd, 8), 0);
+    assert_int_equal(logins_count(getpid(), ntohs(address.sin_port)), 0);
+
+    assert_int_equal(connect(client, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(poll(&listener, 1, CHILD_MS), 1);
+    assert_int_equal(logins_count(getpid(), ntohs(address.sin_port)), 1);
+    (void)close(client);
+    (void)close(listener.fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -87,6 +110,7 @@ int main(void)
         cmocka_unit_test(test_a_login_that_works_gets_the_longer_time),
         cmocka_unit_test(test_without_a_login_the_wait_ends_by_itself),
         cmocka_unit_test(test_a_busy_postmaster_may_still_have_connections_to_accept),
+        cmocka_unit_test(test_a_connection_that_is_not_accepted_counts_as_a_login),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
