@@ -12,7 +12,7 @@ import pytest
 
 import ledger
 import shipped
-from host import own_by_postgres
+from host import PATIENCE, own_by_postgres
 from life_helpers import Life, moment_of
 from quick_start import QuickStartLab
 from repository import skip_unless_it_knows_postgresql
@@ -85,7 +85,10 @@ def check_local_repository(life):
     life.lab.sql(None, "SELECT pg_current_xact_id()")
     [(segment, _)] = life.lab.sql(
         None, "SELECT pg_walfile_name(pg_create_restore_point('test')), pg_switch_wal()")
-    life.lab.wait_for(lambda: life.lab.repository.has(segment), f"{segment} in repo1")
+    end = time.monotonic() + 3 * PATIENCE  # Calls to a lost bucket hang, for several files in turn.
+    while not life.lab.repository.has(segment):
+        assert time.monotonic() < end, f"repo1 does not get {segment}"
+        time.sleep(0.5)
     life.archived = time.time()
     life.check_copy(moment)
 
@@ -111,6 +114,7 @@ def test_a_new_cluster_has_each_promised_row_after_the_loss_of_the_site(kind):
             offsite.configure(node.machine)
         lab.wait_for(lambda: lab.ctl("backup", "enable", "repo2", on=lab.wait_for_primary(),
                                      check=False).returncode == 0, "the first backup in repo2")
+        promised_moment(life, life.born)
 
         with away(life, offsite):
             write_a_segment(life)
