@@ -120,6 +120,7 @@ def test_a_new_cluster_has_each_promised_row_after_the_loss_of_the_site(kind):
             write_a_segment(life)
             write_a_segment(life)
             old = lab.wait_for_primary()
+            lab.ctl("reload", "--force")
             lab.wait_for(lambda: "repo2 (last backup" in str(lab.rest(old, "/cluster")[1]),
                          "the warning")
             with life.ledger.writing(lab):
