@@ -214,6 +214,9 @@ static void take_backups(const struct schedule_turn *turn, const struct backups 
         schedule->chores.has_tried_verify = false; /* A user or a timer may have made it. */
         schedule->chores.owes_verify =
             backups_first_wall_ms(backups_newest_full(found)) <= verified.wall_ms;
+        /* A verification that began in its last second may not have seen it. */
+        schedule->chores.owes_verify |=
+            look->verified.wall_ms / 1000 == backups_newest_full(found)->stop_wall_ms / 1000;
     }
     look->found = *found;
     look->found.is_locked &= !turn->facts->must_wait; /* That work is in another repository. */
