@@ -155,11 +155,16 @@ static int prepare_backups(void *argument)
     if (source_is_due(job) && from_backup_keeps_stanza(job)) {
         return from_backup_take_stanza(job);
     }
-    return backup_access_first(
-               job->ctl, job->choice.backup, job->choice.earlier != NULL, job->root, &err) ==
-                   STATUS_OK
-               ? CTL_OK
-               : ctl_fail(&err);
+    if (backup_access_first(
+            job->ctl, job->choice.backup, job->choice.earlier != NULL, job->root, &err) !=
+        STATUS_OK) {
+        return ctl_fail(&err);
+    }
+    /* The first backup in a further repository is older than its schedule. */
+    if (source_is_due(job) && job->choice.is_lost && job->recovery.backup.other_repo != 0) {
+        server_put_text(job->ctl, job->root, "bootstrap.dcs.auto_backup.offsite_every", "24h");
+    }
+    return CTL_OK;
 }
 
 /* True if the cluster has served, and has the planned partners. `member add` may have added more.

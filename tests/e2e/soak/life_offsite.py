@@ -144,7 +144,8 @@ def test_a_new_cluster_has_each_promised_row_after_the_loss_of_the_site(kind):
         lab.set_up_from_backup("repo2", "--backup", shipped.BACKUP)
         life.ledger.assert_right(ledger.read(lab), promised, "the new cluster")
 
-        born = time.time()
+        assert "offsite_every" in lab.rest(lab.wait_for_primary(), "/config")[1]["auto_backup"]
+        born = int(time.time())
         write_a_segment(life)
         lab.wait_for(lab.repository.labels, "a backup in the new local repository")
         promised_moment(life, born)
