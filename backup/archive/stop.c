@@ -111,10 +111,13 @@ static void give_up_drain(
     const struct archive_turn *turn, const struct archive_task *task,
     const struct archive_archiver *archiver)
 {
+    /* A raised wal_keep_size says nothing of the successor, which may be short of disk space. */
+    const uint64_t keep_bytes =
+        turn->archive->retain.bytes != 0 ? turn->facts->keep_bytes : archiver->keep_bytes;
     /* The stop ends one more segment. */
     const bool is_lost =
         archiver->mode == ARCHIVE_MODE_ON &&
-        (archiver->waiting_count + 1) * turn->facts->shape.segment_bytes > archiver->keep_bytes;
+        (archiver->waiting_count + 1) * turn->facts->shape.segment_bytes > keep_bytes;
 
     if (!is_lost || !turn->facts->action.is_switchover) {
         decide(turn, ARCHIVE_GO_ON);
