@@ -277,6 +277,12 @@ bootstrap:
       #fast: false
       # If WAL that waits for the archive is about to fill the disk, pgbaton drops it to keep the database running. You cannot restore to a time between then and the next backup. `setup` sets this. (default false; reload)
       #allow_gap: false
+      # A backup is due this often in each further repository of pgbackrest.conf, such as repo2. With 0 they receive only WAL. `backup enable repo2` sets 24h. (0..31536000; default 0; reload)
+      #offsite_every: 0
+      # The same as auto_backup.at, for the further repositories. (default 04:00; reload)
+      #offsite_at: 04:00
+      # The same as auto_backup.full_every, for the further repositories. (0..31536000; default 7d; reload)
+      #offsite_full_every: 7d
       # The cluster may take over a stanza whose database has this system identifier. `pgbatonctl upgrade` sets it. (reload)
       #upgraded_from: 7301234567890123456
     # These settings are those of the section postgresql, for all nodes. Addresses, directories and passwords do not count here. (reload)
@@ -323,8 +329,8 @@ tags:
 #vip_switchover: false
 # The node that takes the addresses of vip over ends the dead sessions of the old primary, which would otherwise hang. With false this node neither ends any nor reports its own. (default true; reload)
 #vip_tickle: true
-# While this primary hands over or restarts, new logins at the addresses of vip wait for the next primary, for up to 10 seconds. With false they are refused. (default false; reload)
-#vip_hold_logins: false
+# While this primary hands over or restarts, new logins at the addresses of vip wait for the next primary, for up to 10 seconds. With false they are refused. (default true; reload)
+#vip_hold_logins: true
 
 tls:
   # The key of the cluster's own certificate authority, as `pgbatonctl tls new-secret` prints it. It is the same on every node. With it the node issues and renews its own certificate for PostgreSQL and the API, unless you have given them one. (reload)
