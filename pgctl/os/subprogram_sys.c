@@ -25,6 +25,7 @@ static const struct {
     {SUBPROGRAM_RECOVER,   "watch-recovery", subprogram_recover  },
     {SUBPROGRAM_LIST_LOST, "list-lost",      subprogram_list_lost},
     {SUBPROGRAM_RESUME,    "resume-clients", subprogram_resume   },
+    {SUBPROGRAM_LOCKED,    "await-lock",     subprogram_locked   },
 };
 
 void subprogram_run_if_named(int argc, char *argv[])

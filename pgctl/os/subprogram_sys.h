@@ -37,6 +37,16 @@
  */
 #define SUBPROGRAM_RESUME "--subprogram=resume"
 
+/*
+ * SUBPROGRAM_FILE SUBPROGRAM_LOCKED <data directory> <file in it> <pids> <program> <its arguments>
+ *
+ * Becomes the program, in that directory and with an exclusive flock() on the file. If the lock is
+ * still taken after a second, it kills the processes in <pids>, a list with spaces. After ten
+ * seconds it exits with SUBPROGRAM_STAYS_LOCKED.
+ */
+#define SUBPROGRAM_LOCKED       "--subprogram=locked"
+#define SUBPROGRAM_STAYS_LOCKED 199 /* pgBackRest has no such status. */
+
 /* Runs the subprogram that the arguments name, and ends the process. It returns if they name none.
  * Each program that calls local_open() or pgbouncer_open() has to call this first. */
 void subprogram_run_if_named(int argc, char *argv[]);
@@ -46,6 +56,7 @@ void subprogram_run_if_named(int argc, char *argv[]);
 int subprogram_recover(const char *data_dir, char *const server[]);
 int subprogram_list_lost(const char *path, char *const dump[]);
 int subprogram_resume(const char *host, char *const port[]);
+int subprogram_locked(const char *data_dir, char *const args[]);
 
 /* Waits until the daemon has closed the pipe of our standard output, as it does when it dies or
  * becomes a new program. Returns false, and says why, if it cannot wait. */

@@ -17,6 +17,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/conf_uv.h"
+#include "pgctl/os/subprogram_sys.h"
 
 #define UNIT (PRODUCT_NAME ".service")
 
@@ -89,17 +90,7 @@ void archive_run_push(struct archive_work *work)
 
 /* --- ARCHIVE_RELAY --- */
 
-#define EXIT_LOCKED 199 /* pgBackRest has no such status. */
-#define CALL_DEPTH  4
-
-/* The arguments are the file, the processes of a call, and the program. That call is killed only
- * while we wait for its lock, so the archiver's next one comes after us. */
-static const char relay_script[] =
-    "cd \"$PGDATA\" && exec 9<\"pg_wal/$1\" || exit;"
-    " if ! flock -n 9; then"
-    " [ -z \"$2\" ] || (sleep 1; kill -KILL $2) >/dev/null 2>&1 9<&- &"
-    " flock -E 199 -w 10 9 || exit; fi;"
-    " shift 2; exec \"$@\"";
+#define CALL_DEPTH 4
 
 static void on_relayed(void *owner, const struct run_result *run)
 {
@@ -109,7 +100,7 @@ static void on_relayed(void *owner, const struct run_result *run)
 
     if (run->timed_out || run->killed) {
         end_with(work, run);
-    } else if (run->exit_code == EXIT_LOCKED) {
+    } else if (run->exit_code == SUBPROGRAM_STAYS_LOCKED) {
         archive_end_work(work, &(struct archive_result){.outcome = ARCHIVE_NEEDLESS});
     } else if (backups_find_refusal(
                    run->exit_code, run->errors, work->task.repository, why, sizeof why)) {
@@ -154,12 +145,10 @@ void archive_run_relay(struct archive_work *work)
     backups_call_push(&call, &conf, local->files.data_dir, work->task.name);
     backups_call_list(&call, argv);
     local_script_spec(local, &spec);
-    run_spec_env(&spec, "PGDATA=%s", local->files.data_dir);
-    run_spec_arg(&spec, "/bin/sh");
-    run_spec_arg(&spec, "-c");
-    run_spec_arg(&spec, "%s", relay_script);
-    run_spec_arg(&spec, "sh");
-    run_spec_arg(&spec, "%s", work->task.name);
+    run_spec_arg(&spec, SUBPROGRAM_FILE);
+    run_spec_arg(&spec, SUBPROGRAM_LOCKED);
+    run_spec_arg(&spec, "%s", local->files.data_dir);
+    run_spec_arg(&spec, "pg_wal/%s", work->task.name);
     run_spec_arg(&spec, "%s", pids);
     for (uint32_t i = 0; i < call.count; i++) {
         run_spec_arg(&spec, "%s", argv[i]);
