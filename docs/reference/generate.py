@@ -215,7 +215,7 @@ CLAUSES = {
         "too few synchronous standbys get WAL, or because they stream and are {size} behind",
     "{repair_or_wait}": "repair a standby that gets no WAL; for one that is behind, wait, or slow "
                         "down the bulk write",
-    "{with_little_lag}": "", "{last_change}": "", "{more}": "",
+    "{with_little_lag}": "", "{last_change}": "", "{more}": "", "{outlook}": "",
     "stop it{how}": "stop it", "{first}put": "put", "{first}`": "`", "{in}": " in ",
     "{of_role}": ' of the role "{role}"', "locale{name}": 'locale "{name}"',
     "{pause}": "the cluster is paused, and its", "{begin_or_end}": "begin",
