@@ -394,3 +394,33 @@ def test_a_start_under_setup_logs_no_refusal(tmp_path):
         machine.run("journalctl", "--sync")
         said = machine.run("journalctl", "--unit=pgbaton")
         assert "replacing this daemon" in said and "access is denied" not in said.lower(), said
+
+
+@pytest.mark.parametrize("installer, folder, pattern", [
+    (["dpkg", "--install"], PACKAGES, "pgbaton_*.deb"),
+    (["rpm", "--upgrade", "--nodeps", "--force"], ROOT / "build/rpm", "pgbaton-[0-9]*.rpm"),
+], ids=["deb", "rpm"])
+def test_no_package_is_unpacked_while_a_release_runs_that_is_too_old(
+        tmp_path, installer, folder, pattern):
+    [package] = folder.glob(pattern)
+    with new_machines(tmp_path, names=["n1"]) as cluster:
+        machine, path = cluster["n1"], f"/packages/{package.name}"
+        pathlib.Path(f"/proc/{machine.init}/root{path}").write_bytes(package.read_bytes())
+        machine.run("apt-get", "install", "--yes", "rpm")
+        install(machine, find_package(PACKAGES))  # For the libraries.
+        machine.run(*installer, path)
+        machine.run("systemctl", "disable", "--now", "postgresql")
+        machine.run("pgbatonctl", "setup", f"n1={cluster.net.addresses['n1']}")
+        cluster.wait_until_healthy(1)
+        daemon = machine.service("MainPID")
+        old = "#!/bin/sh\necho pgbaton 0.6.0\n"
+        machine.run("install", "/dev/stdin", "/usr/bin/pgbaton", typed=old)
+
+        assert "needs 0.7.0 or later" in machine.run(*installer, path, ok=1)
+        assert machine.run("cat", "/usr/bin/pgbaton") == old
+        assert machine.service("MainPID") == daemon
+
+        machine.run("systemctl", "stop", "pgbaton")
+        machine.run(*installer, path)
+        machine.run("systemctl", "start", "pgbaton")
+        cluster.wait_until_healthy(1)
