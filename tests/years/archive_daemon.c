@@ -381,6 +381,7 @@ void archive_daemon_look(struct fake_node *node)
     if (daemon_of(node)->is_closing) {
         return;
     }
+    node->looked_lsn = node->at.lsn;
     send_news(node);
     archive_daemon_send(node, ARCHIVE_TICK);
     if (node->role == ROLE_PRIMARY || node->role == ROLE_STANDBY) {

@@ -8,6 +8,7 @@
 #define RECENT_MS    (10 * SECOND)
 #define SETTLE_MS    MINUTE /* A daemon needs this long to learn the pace, and to act. */
 #define FEW_SEGMENTS 4      /* So much room is for a burst that nobody can foresee. */
+#define USUAL_LAG    3      /* A sound archive is less than so many segments behind. */
 
 static uint64_t fall_ms[64]; /* The last times at which the primary's disk lost a segment. */
 static uint32_t fall_count;
@@ -127,6 +128,8 @@ void check_recycling(const struct fake_node *node, const struct wal_file *file)
         tally("excuse: a node removes WAL that the archive lacks while its daemon is away");
     } else if (!node->has_heard || check_is_excused(file->name)) {
         tally("excuse: a node removes WAL of which it has not heard that the archive lacks it");
+    } else if (node->looked_lsn < file->name.begin.lsn + bytes_of(USUAL_LAG)) {
+        tally("excuse: a burst of WAL overruns wal_keep_size between two looks");
     } else {
         fail(
             "%s removes %s, which the archive lacks, although its disk has space", node->name,

@@ -102,6 +102,7 @@ struct fake_node {
     bool owes_last_wal; /* It was restarted as the last node, and no primary has come since. */
     uint64_t start_id;
     struct pg_position at;
+    uint64_t looked_lsn; /* Where it was at the last look of its daemon. */
     uint32_t commit;
     bool has_heard; /* It has had time to note what the archive lacks for this directory. */
     bool was_short; /* Of room, since the archive last had all its WAL. */
