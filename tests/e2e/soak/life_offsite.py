@@ -65,12 +65,18 @@ class Bucket:
         self.change_route("del")
 
 
+def look(lab):
+    """Spares the primary the pause between two looks."""
+    primary = lab.wait_for_primary()
+    lab.ctl("reload", "demo", primary, "--force", on=primary)
+
+
 @contextlib.contextmanager
 def away(life, offsite):
     offsite.leave()
     yield
     offsite.come_back()
-    life.lab.ctl("reload", "--force")  # It spares the pause between two looks.
+    look(life.lab)
 
 
 def write_a_segment(life):
@@ -95,7 +101,7 @@ def check_local_repository(life):
 
 def promised_moment(life, least):
     def reached():
-        life.lab.ctl("reload", "--force")
+        look(life.lab)
         said = life.lab.ctl("backup", "list", on=life.lab.wait_for_primary()).stdout
         found = PROMISE.search(said)
         return found and moment_of(found[1]) >= least and moment_of(found[1])
@@ -120,7 +126,7 @@ def test_a_new_cluster_has_each_promised_row_after_the_loss_of_the_site(kind):
             write_a_segment(life)
             write_a_segment(life)
             old = lab.wait_for_primary()
-            lab.ctl("reload", "--force")
+            look(lab)
             lab.wait_for(lambda: "repo2 (last backup" in str(lab.rest(old, "/cluster")[1]),
                          "the warning")
             with life.ledger.writing(lab):
