@@ -3,13 +3,39 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/name.h"
 #include "cli/backup/job.h"
 #include "cli/kit/cluster.h"
+#include "cli/member.h"
 #include "cli/pitr/repository/share_sys.h"
 
-#define EVERY "24h"
+#define EVERY         "24h"
+#define FIRST_VERSION "0.8.0"
+
+/* An older primary ignores offsite_every, so a failover would silently end these backups. */
+static enum status check_versions(struct ctl *ctl, struct err *err)
+{
+    struct node *state = NULL;
+
+    if (cluster_check_heard(ctl, false, err) != STATUS_OK ||
+        ctl_get(ctl, "/state", &state, NULL, err) != STATUS_OK) {
+        return err->status;
+    }
+    for (const struct node *at = member_first(state, "members"); at != NULL; at = at->next) {
+        const char *version = member_field(at, "version");
+
+        if (!member_flag(at, "witness") && strverscmp(version, FIRST_VERSION) < 0) {
+            return ERR(
+                err, REFUSED,
+                "%s runs " PRODUCT_NAME " %s, which takes backups only in repo1; upgrade all nodes "
+                "to " FIRST_VERSION " or later, and run this command again",
+                member_field(at, "name"), version);
+        }
+    }
+    return STATUS_OK;
+}
 
 enum status backup_prepare_further(const struct backup_job *job, struct err *err)
 {
@@ -20,6 +46,7 @@ enum status backup_prepare_further(const struct backup_job *job, struct err *err
     struct backups found;
 
     if (cluster_check_free(job->config, NULL, err) != STATUS_OK ||
+        (backup->only_archives && check_versions(job->ctl, err) != STATUS_OK) ||
         repository_read(&job->repository, &found, err) != STATUS_OK) {
         return err->status;
     }
