@@ -101,6 +101,7 @@ static void end_compare(const struct archive_turn *turn, const struct archive_re
     case ARCHIVE_DIFFERS:
         note_gap(turn, result->why);
         break;
+    case ARCHIVE_UNSAFE: /* Only a relay ends so. */
     case ARCHIVE_FAILED:
         /* The archive may have gone down a moment ago. Then the file is offered again later. */
         if (backlog->misses < MISSES_MAX || backlog->file_waits) {

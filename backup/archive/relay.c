@@ -71,14 +71,21 @@ uint32_t archive_relay_failures(const struct archive_turn *turn)
     uint32_t set = 0;
 
     for (uint32_t number = 1; number <= BACKUPS_REPOSITORIES; number++) {
-        set |= target_of(turn, number)->failed_ms != 0 ? REPOS_BIT(number) : 0;
+        const struct archive_target *target = target_of(turn, number);
+
+        set |= target->failed_ms != 0 && !target->is_unsafe ? REPOS_BIT(number) : 0;
     }
     return set & turn->facts->repositories;
 }
 
 bool archive_may_relay(const struct archive_turn *turn)
 {
-    return turn->archive->watch.locks && archive_relay_failures(turn) != turn->facts->repositories;
+    uint32_t set = 0;
+
+    for (uint32_t number = 1; number <= BACKUPS_REPOSITORIES; number++) {
+        set |= target_of(turn, number)->failed_ms == 0 ? REPOS_BIT(number) : 0;
+    }
+    return turn->archive->watch.locks && (set & turn->facts->repositories) != 0;
 }
 
 uint32_t archive_relay_holders(const struct archive_turn *turn, uint64_t end_lsn)
@@ -215,7 +222,17 @@ static void end_call(
             archive_look_soon(turn);
         }
         target->failed_ms = turn->now_ms;
+    } else if (result->outcome == ARCHIVE_UNSAFE) {
+        if (!target->is_unsafe) {
+            archive_say(
+                turn, ARCHIVE_LOG_INFO,
+                "archiving has stalled, but the daemon does not send WAL to repo%u separately, "
+                "because with archive-async that could damage a segment in an encrypted directory",
+                number);
+        }
+        target->failed_ms = turn->now_ms;
     }
+    target->is_unsafe = result->outcome == ARCHIVE_UNSAFE;
 }
 
 void archive_end_relay(

@@ -156,6 +156,7 @@ struct archive_relay {
         uint64_t sent_lsn;       /* ... and so the segments before this position. */
         bool is_told;            /* The log has said that it gets WAL separately. */
         bool met_lock;           /* Another call has kept the last one from beginning. */
+        bool is_unsafe;          /* The last one was ARCHIVE_UNSAFE. That sets `failed_ms` too. */
         uint64_t failed_ms;      /* 0: the last call has not failed. */
     } targets[BACKUPS_REPOSITORIES];
 };

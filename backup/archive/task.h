@@ -122,6 +122,10 @@ enum archive_task_kind {
      * So each call holds a lock on the file in pg_wal, as ARCHIVE_COMMAND_OWN does with `locks`. If
      * the lock stays taken for some seconds, the task is ARCHIVE_NEEDLESS. If the
      * archiver's running call has the `call_id` in `ends_call`, the task kills it in that case.
+     *
+     * The background process of archive-async takes no such lock, and may be at any waiting file.
+     * Two encrypted copies never have the same bytes, so with that option the task sends nothing to
+     * an encrypted directory, and is ARCHIVE_UNSAFE.
      */
     ARCHIVE_RELAY,
     /* Fetches `name` from the archive, by restore_command or else by auto_backup, and compares it
@@ -220,6 +224,7 @@ enum archive_outcome {
     ARCHIVE_FAILED,
     ARCHIVE_DIFFERS,
     ARCHIVE_NEEDLESS,
+    ARCHIVE_UNSAFE,
 };
 
 enum archive_place {

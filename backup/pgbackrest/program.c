@@ -84,6 +84,21 @@ const char *backups_find_default_value(const char *help)
     return find_behind(help, "\ndefault: ");
 }
 
+bool backups_is_option_on(const char *help)
+{
+    const char *value = backups_find_own_value(help);
+
+    return value != NULL && !text_starts_with(value, "false") && !text_starts_with(value, "n");
+}
+
+/* Older versions tell only the type of repo1, but all refuse this option for a directory. */
+void backups_call_is_bucket(struct backups_call *call, const struct conf_backup *conf)
+{
+    backups_call_begin(call, conf);
+    backups_call_add(call, "--repo%u-storage-verify-tls", (unsigned)repos_number(conf));
+    backups_call_add_each(call, "help archive-push repo-type");
+}
+
 /* --- All options --- */
 
 /* An entry of the list is like "  --NAME  what it does [current=VALUE, default=VALUE]", and may

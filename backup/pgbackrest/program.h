@@ -38,6 +38,12 @@ void backups_call_option(
 const char *backups_find_own_value(const char *help);
 const char *backups_find_default_value(const char *help);
 
+/* Takes the answer for an option that is off by default. */
+bool backups_is_option_on(const char *help);
+
+/* Succeeds only if this repository is a bucket, and does not touch it. */
+void backups_call_is_bucket(struct backups_call *call, const struct conf_backup *conf);
+
 /* --- All that a backup or an expiry needs to know --- */
 
 /* What could not be read is 0, and then the backup itself says why. */

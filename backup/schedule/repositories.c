@@ -19,6 +19,16 @@ uint32_t repositories_several(const struct repositories *all)
     return all->search.further == 0 ? 0 : all->search.further | REPOS_BIT(1);
 }
 
+uint32_t repositories_plain(const struct repositories *all)
+{
+    uint32_t set = 0;
+
+    for (uint32_t number = 1; number <= BACKUPS_REPOSITORIES; number++) {
+        set |= all->items[number - 1].is_plain ? REPOS_BIT(number) : 0;
+    }
+    return set;
+}
+
 static bool exists(const struct repositories *all, uint32_t number)
 {
     return number == 1 || (all->search.further & REPOS_BIT(number)) != 0;
@@ -170,6 +180,7 @@ static void remember(struct repositories *all, uint32_t number, const struct sch
     }
     if (item->schedule.look.found.has_stanza) {
         item->last_wall_ms = newest == NULL ? 0 : newest->stop_wall_ms;
+        item->is_plain = !item->schedule.look.found.is_encrypted;
     }
     if (has_last_backup(all, number)) {
         item->met_file_copy = facts->met_file_copy;

@@ -29,6 +29,7 @@ struct repositories {
     uint32_t last_backup; /* The repository of the daemon's last backup; 0: there was none. */
     struct repositories_item {
         uint64_t last_wall_ms; /* Of its newest backup, when it last had the stanza. */
+        bool is_plain;         /* It was not encrypted then. */
         bool met_file_copy;
         char gap[BACKUPS_SEGMENT_SIZE]; /* No backup there has begun behind this one. */
         struct schedule schedule;
@@ -48,5 +49,8 @@ const struct schedule *repositories_schedule(const struct repositories *all, uin
 
 /* The set of all repositories if there are several, and otherwise the empty one. */
 uint32_t repositories_several(const struct repositories *all);
+
+/* The set of those that are known not to be encrypted. */
+uint32_t repositories_plain(const struct repositories *all);
 
 #endif

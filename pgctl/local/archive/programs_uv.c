@@ -6,6 +6,7 @@
 
 #include "backup/pgbackrest/call.h"
 #include "backup/pgbackrest/output.h"
+#include "backup/pgbackrest/program.h"
 #include "backup/pgbackrest/shell.h"
 #include "base/name.h"
 #include "base/notify_sys.h"
@@ -125,36 +126,116 @@ static void add_call(const struct local *local, uint64_t call_id, struct text *o
     }
 }
 
-void archive_run_relay(struct archive_work *work)
+/* `spec` has the program that runs the call. */
+static void start_call(
+    struct archive_work *work, struct run_spec *spec, const struct backups_call *call,
+    const struct run_events *events)
+{
+    const char *argv[BACKUPS_CALL_WORDS_MAX + 1];
+
+    backups_call_list(call, argv);
+    for (uint32_t i = 0; i < call->count; i++) {
+        run_spec_arg(spec, "%s", argv[i]);
+    }
+    spec->overflow |= call->overflow;
+    start(work, spec, events);
+}
+
+static void relay(struct archive_work *work, const struct conf_backup *conf)
 {
     static const struct run_events events = {.done = on_relayed};
     struct local *local = work->local;
-    const struct conf_backup conf = repos_conf(&local->dynamic.backup, work->task.repository);
-    const char *argv[BACKUPS_CALL_WORDS_MAX + 1];
     char pids[CALL_DEPTH * sizeof " 4294967295"];
     struct backups_call call;
     struct run_spec spec;
     struct text text;
 
-    if (conf.stanza == NULL) {
-        archive_fail_work(work, "backups are off");
-        return;
-    }
     text_init(&text, pids, sizeof pids);
     add_call(local, work->task.ends_call, &text);
-    backups_call_push(&call, &conf, local->files.data_dir, work->task.name);
-    backups_call_list(&call, argv);
+    backups_call_push(&call, conf, local->files.data_dir, work->task.name);
     local_script_spec(local, &spec);
     run_spec_arg(&spec, SUBPROGRAM_FILE);
     run_spec_arg(&spec, SUBPROGRAM_LOCKED);
     run_spec_arg(&spec, "%s", local->files.data_dir);
     run_spec_arg(&spec, "pg_wal/%s", work->task.name);
     run_spec_arg(&spec, "%s", pids);
-    for (uint32_t i = 0; i < call.count; i++) {
-        run_spec_arg(&spec, "%s", argv[i]);
+    start_call(work, &spec, &call, &events);
+}
+
+static void ask(
+    struct archive_work *work, const struct backups_call *call, const struct run_events *events)
+{
+    struct run_spec spec;
+
+    local_script_spec(work->local, &spec);
+    run_spec_arg(&spec, "env"); /* It also runs a user's wrapper that has no "#!". */
+    start_call(work, &spec, call, events);
+}
+
+/* If it returns false, it has ended the task. */
+static bool find_target(struct archive_work *work, struct conf_backup *conf)
+{
+    *conf = repos_conf(&work->local->dynamic.backup, work->task.repository);
+    if (work->is_killed || conf->stanza == NULL) {
+        archive_fail_work(work, work->is_killed ? "the call was canceled" : "backups are off");
+        return false;
     }
-    spec.overflow |= call.overflow;
-    start(work, &spec, &events);
+    return true;
+}
+
+static void on_type(void *owner, const struct run_result *run)
+{
+    struct archive_work *work = owner;
+    struct local *local = work->local;
+    struct conf_backup conf;
+
+    if (run->timed_out || run->killed) {
+        end_with(work, run);
+    } else if (!run_succeeded(run)) {
+        archive_end_work(work, &(struct archive_result){.outcome = ARCHIVE_UNSAFE});
+    } else if (find_target(work, &conf)) {
+        relay(work, &conf);
+    }
+    local_unhold(local);
+}
+
+static void on_async(void *owner, const struct run_result *run)
+{
+    static const struct run_events events = {.done = on_type};
+    struct archive_work *work = owner;
+    struct local *local = work->local;
+    struct backups_call call;
+    struct conf_backup conf;
+
+    if (!run_succeeded(run)) {
+        end_with(work, run);
+    } else if (!find_target(work, &conf)) {
+        /* The task has ended. */
+    } else if (backups_is_option_on(run->output)) {
+        backups_call_is_bucket(&call, &conf);
+        ask(work, &call, &events);
+    } else {
+        relay(work, &conf);
+    }
+    local_unhold(local);
+}
+
+/* People edit pgbackrest.conf without a reload, so each file asks anew. */
+void archive_run_relay(struct archive_work *work)
+{
+    static const struct run_events events = {.done = on_async};
+    struct backups_call call;
+    struct conf_backup conf;
+
+    if (!find_target(work, &conf)) {
+        return;
+    }
+    if ((work->local->archiving->plain_repositories & REPOS_BIT(work->task.repository)) != 0) {
+        relay(work, &conf);
+    } else {
+        backups_call_option(&call, &conf, "archive-push", "archive-async");
+        ask(work, &call, &events);
+    }
 }
 
 /* --- ARCHIVE_COMPARE --- */

@@ -199,6 +199,7 @@ static void begin_and_kill(struct local *local, const struct archive_update *upd
 
     for (size_t lane = 0; lane < ARCHIVE_LANES; lane++) {
         if (works[lane].run != NULL && update->kills_ms[lane] == ARCHIVE_AT_ONCE) {
+            works[lane].is_killed = true;
             run_kill(works[lane].run);
         } else if (works[lane].run != NULL && update->kills_ms[lane] != 0) {
             run_limit(works[lane].run, update->kills_ms[lane]);
@@ -382,8 +383,9 @@ uint32_t archive_find_gap_spares(const struct local *local)
     return archive_gap_spares(&local->archiving->core);
 }
 
-void archive_set_repositories(struct local *local, uint32_t several)
+void archive_set_repositories(struct local *local, uint32_t several, uint32_t plain)
 {
+    local->archiving->plain_repositories = plain;
     local->archiving->repositories = several;
     if (local->conf_files->locks_wal != (several != 0)) {
         archive_set_lock(local, several != 0);

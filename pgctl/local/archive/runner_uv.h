@@ -30,8 +30,8 @@ bool archive_is_draining(const struct local *local);
 const char *archive_find_gap(const struct local *local);
 uint32_t archive_find_gap_spares(const struct local *local);
 
-/* Takes the result of repositories_several(). */
-void archive_set_repositories(struct local *local, uint32_t several);
+/* Takes the results of repositories_several() and repositories_plain(). */
+void archive_set_repositories(struct local *local, uint32_t several, uint32_t plain);
 
 /* The findings about restore_command have the same topic. While one of them stands, it hides those
  * of the core. */

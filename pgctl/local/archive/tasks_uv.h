@@ -13,6 +13,7 @@ struct archive_work {
     struct local *local;
     struct archive_task task;
     struct run *run;
+    bool is_killed; /* `run` may have ended too early to notice. */
     void (*take_answer)(struct archive_work *work, const struct sql_result *answer);
     uint64_t hang_ups; /* local->hang_ups when its query was sent. */
 };
@@ -22,6 +23,7 @@ struct archiving {
     struct archive_work works[ARCHIVE_LANES];
     char command[RUN_STRINGS_SIZE]; /* The last archive_command that was not empty. */
     uint32_t repositories;
+    uint32_t plain_repositories;
     bool awaits_stanza;
     bool is_topic_lent;
     local_step *next; /* The action that waits for a verdict goes on with one of these. */

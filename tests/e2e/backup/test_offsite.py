@@ -187,6 +187,25 @@ def test_restore_and_backup_test_need_only_the_second_repository(lab):
 
 
 @pytest.mark.long
+def test_with_archive_async_the_daemon_leaves_an_encrypted_directory_alone(lab):
+    log = lab.nodes["n1"].log
+    lab.wait_until_archived()
+    known = len(log.read_text())
+    before = options(lab).read_text()
+    options(lab).write_text(f"{before}archive-async=y\nspool-path={lab.scratch}\n")
+    try:
+        with unmounted(lab, lab.offsite):
+            # The newest pgBackRest stops at its first error, so the daemon has to send the last.
+            for segment in [switch(lab) for _ in range(4)]:
+                wait_for_segment(lab, lab.repository, segment)
+            lab.wait_for(lambda: "does not send WAL to repo2" in log.read_text()[known:],
+                         "the refusal")
+            assert "repo2 does not accept" not in log.read_text()[known:]
+    finally:
+        options(lab).write_text(before)
+
+
+@pytest.mark.long
 def test_a_repository_that_hangs_keeps_no_wal_from_the_other(lab):
     lab.wait_until_archived()
     with contextlib.closing(lab.connect("n1")) as session, hanging(lab, lab.offsite):

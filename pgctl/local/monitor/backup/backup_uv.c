@@ -263,7 +263,9 @@ static void step_part(struct local *local, uint32_t number, struct schedule_even
     struct schedule_update update;
 
     repositories_step(&backup->repositories, number, &facts, &event, &update);
-    archive_set_repositories(local, repositories_several(&backup->repositories));
+    archive_set_repositories(
+        local, repositories_several(&backup->repositories),
+        repositories_plain(&backup->repositories));
     for (uint32_t i = 0; i < update.message_count; i++) {
         tell(&update.messages[i]);
     }
