@@ -50,10 +50,17 @@ static void note_gap(const struct search *search, const struct backups_reach *re
 }
 
 /* While the last sound backup outlives the retention, the ones behind it expire. They take with
- * them what explained a gap there, so that gap must not come back as new damage. */
-static bool is_beyond_retention(const struct search *search, const struct backups_item *next)
+ * them what explained a gap there, so that gap must not come back as new damage. After a restore,
+ * the full backup of `next` may lie on another line. */
+static bool is_beyond_retention(
+    const struct search *search, const struct stretch *stretch, const struct backups_item *next)
 {
-    return search->primary->edge != NULL && next->is_full && next <= search->primary->edge;
+    const struct backups_item *full = next;
+
+    while (full > stretch->last && !full->is_full) {
+        full--;
+    }
+    return search->primary->edge != NULL && full > stretch->last && full <= search->primary->edge;
 }
 
 /* `next` is the first backup behind the gap. */
@@ -68,7 +75,8 @@ static void judge_gap(
     if (is_on_its_way(search, stretch->reach.end)) {
         search->damage->awaits_wal = true;
     } else if (
-        !search->may_have_expired && !may_be_expected && !is_beyond_retention(search, next)) {
+        !search->may_have_expired && !may_be_expected &&
+        !is_beyond_retention(search, stretch, next)) {
         note_gap(search, &stretch->reach);
     }
 }

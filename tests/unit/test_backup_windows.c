@@ -184,6 +184,23 @@ static void test_a_hole_ends_a_window_at_its_last_commit(void **state)
     assert_string_equal(windows(), "[21 45][81 99]+");
 }
 
+static void test_a_gap_beyond_retention_is_no_damage_if_the_edge_is_on_another_line(void **state)
+{
+    (void)state;
+    world.source.present = 2;
+    world.primary.history = FORK_IN_5;
+    back_up(1, 2);
+    world.primary.edge = back_up(1, 6);
+    back_up(2, 8)->is_full = false;
+    archive(1, 2, 3);
+    archive(1, 6, 6);
+    archive_history_2();
+    archive(2, 5, 9);
+    assert_string_equal(windows(), "[21 35][81 99]+");
+    world.primary.edge = &world.items[0];
+    assert_string_equal(windows(), "[21 35][81 99]+ 000000010000000000000004");
+}
+
 static void test_a_damaged_last_segment_is_not_the_end_of_the_archive(void **state)
 {
     back_up(1, 2);
@@ -554,6 +571,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_a_whole_archive_gives_one_open_window, begin),
         cmocka_unit_test_setup(test_a_hole_ends_a_window_at_its_last_commit, begin),
+        cmocka_unit_test_setup(
+            test_a_gap_beyond_retention_is_no_damage_if_the_edge_is_on_another_line, begin),
         cmocka_unit_test_setup(test_a_damaged_last_segment_is_not_the_end_of_the_archive, begin),
         cmocka_unit_test_setup(test_wal_that_is_on_its_way_is_no_gap, begin),
         cmocka_unit_test_setup(test_each_time_is_judged_on_the_line_that_served_then, begin),
