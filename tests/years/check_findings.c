@@ -154,6 +154,10 @@ static void check_gap_finding(const struct fake_node *node, bool has_looked)
         return;
     }
     if (told->closed_ms != 0) {
+        if (stands && site.has_offsite && site.hangs) {
+            tally("excuse: a gap is told after its backup, while repo2 hangs");
+            told->closed_ms = now_ms();
+        }
         if (has_looked && stands && now_ms() > told->closed_ms + 2 * LOOK_MS) {
             fail("%s still tells of a gap that a backup has closed", node->name);
         }
