@@ -119,7 +119,7 @@ static void test_a_disk_is_judged_by_its_part_and_its_size(void **state)
         const struct machine machine = {
             .is_clock_kept = true,
             .disk_count = 1,
-            .disks = {{"raft.data_dir", cases[i].free_gib * GIB, cases[i].size_gib * GIB, ""}},
+            .disks = {{"raft.data_dir", cases[i].free_gib * GIB, cases[i].size_gib * GIB, "", ""}},
         };
 
         begin(fixture);

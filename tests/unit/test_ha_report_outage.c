@@ -89,7 +89,7 @@ static void test_no_cause_is_named_without_evidence(void **state)
 
 static void test_a_primary_that_was_stopped_for_lack_of_a_quorum_has_no_forecast(void **state)
 {
-    const struct forecast *forecast;
+    const struct forecast *forecast = NULL;
 
     (void)state;
     lab_power_off(lab, 2);
