@@ -221,14 +221,34 @@ static void tell_backups(const struct pair *pair, struct findings *found)
     }
 }
 
+/* The primary has backups in a further repository that this member's file does not name. */
+static bool lacks_repository_at(const struct pair *pair, uint32_t place)
+{
+    return pair->primary != NULL && pair->primary->backups.repositories[place].last_wall_ms != 0 &&
+           pair->own->backups.repositories[place].flags == 0;
+}
+
+static bool lacks_repository(const struct pair *pair)
+{
+    for (uint32_t i = 1; i < PG_REPOSITORIES; i++) {
+        if (lacks_repository_at(pair, i)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A member reports itself that it has no further repository at all, or cannot read one. In that
+ * case its last backup there is only what it remembers. */
 static void tell_further_backups(const struct pair *pair, struct findings *found)
 {
     for (uint32_t i = 1; i < PG_REPOSITORIES && pair->is_primary_heard; i++) {
         const struct pg_repository *own = &pair->own->backups.repositories[i];
         const uint64_t last_wall_ms = pair->primary->backups.repositories[i].last_wall_ms;
 
-        if (own->last_wall_ms < last_wall_ms &&
-            own->looked_wall_ms > last_wall_ms + BACKUP_SEEN_MS) {
+        if ((lacks_repository_at(pair, i) && pair->own->backups.repositories[0].flags != 0) ||
+            ((own->flags & PG_REPOSITORY_FAILS) == 0 && own->last_wall_ms < last_wall_ms &&
+             own->looked_wall_ms > last_wall_ms + BACKUP_SEEN_MS)) {
             char name[sizeof pair->primary->member.name + sizeof " in repo1"];
 
             text_print(
@@ -284,7 +304,7 @@ static const struct subject {
     {.tell = tell_names},
     {.tell = tell_parameters},
     {.tell = tell_backups},
-    {.tell = tell_further_backups},
+    {.tell = tell_further_backups, .is_worse = lacks_repository, .rank = DRIFT_DIFFERS},
     {.tell = tell_update, .is_for_all = true},
 };
 /* clang-format on */

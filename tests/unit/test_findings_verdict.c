@@ -100,6 +100,46 @@ static void test_a_replica_that_does_not_find_the_last_backup_is_named(void **st
     expect(2, "", VERDICT_OK);
 }
 
+static struct pg_repository *repository_of(uint64_t id, uint32_t number)
+{
+    return &lab_node(lab, id)->pg.facts.backups.repositories[number - 1];
+}
+
+static void add_repository(uint64_t id, uint32_t number)
+{
+    repository_of(id, 1)->flags = PG_REPOSITORY_EXISTS;
+    *repository_of(id, number) =
+        (struct pg_repository){.flags = PG_REPOSITORY_EXISTS, .last_wall_ms = 5000000};
+}
+
+static void test_a_replica_without_the_second_repository_comes_last(void **state)
+{
+    (void)state;
+    add_repository(1, 2);
+    add_repository(3, 2);
+    expect(2, "", VERDICT_OK); /* Its own daemon warns of that. */
+    assert_int_equal(view.forecast.successor, 3);
+    add_repository(2, 3);
+    expect(2, "backup_repository_differs", VERDICT_WARNING);
+    assert_true(says(2, "of n1 in repo2"));
+    *repository_of(3, 2) = (struct pg_repository){.flags = 0};
+    lab_run(lab, 1500);
+    lab_power_off(lab, 1);
+    lab_until(lab, another_serves, 20000);
+}
+
+static void test_a_second_repository_that_was_away_is_not_called_another_one(void **state)
+{
+    (void)state;
+    add_repository(1, 2);
+    add_repository(2, 2);
+    repository_of(2, 2)->last_wall_ms = 4000000;
+    repository_of(2, 2)->looked_wall_ms = 5600000;
+    expect(2, "backup_repository_differs", VERDICT_WARNING);
+    repository_of(2, 2)->flags |= PG_REPOSITORY_FAILS;
+    expect(2, "", VERDICT_OK);
+}
+
 static void test_a_failed_restore_test_warns_until_a_later_one_passes_anywhere(void **state)
 {
     (void)state;
@@ -490,6 +530,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_replica_that_does_not_find_the_last_backup_is_named),
+        TEST(test_a_replica_without_the_second_repository_comes_last),
+        TEST(test_a_second_repository_that_was_away_is_not_called_another_one),
         TEST(test_a_failed_restore_test_warns_until_a_later_one_passes_anywhere),
         TEST(test_a_missing_or_other_vip_is_named),
         TEST(test_another_site_and_a_replica_that_never_leads_need_no_vip),
