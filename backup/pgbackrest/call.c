@@ -365,6 +365,9 @@ void backups_call_backup(
     if (conf->keep != CONF_UNSET) {
         backups_call_add(call, "--repo1-retention-full=%" PRId64, conf->keep);
         backups_call_add(call, "--repo1-retention-full-type=count");
+    } else if (conf->other_repo != 0 && !order->expires) {
+        /* Otherwise pgBackRest warns that nothing expires in repo1, which the daemon sees to. */
+        backups_call_add(call, "--repo1-retention-full=%u", KEEP_ALL);
     }
     add_repository(call, conf);
     backups_call_add_each(call, "--start-fast");

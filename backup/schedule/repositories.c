@@ -2,11 +2,13 @@
 
 #include <string.h>
 
+#include "base/name.h"
 #include "base/number.h"
 #include "base/time.h"
 
 #define SEARCH_MS       BACKUPS_DAY_MS
 #define EAGER_SEARCH_MS 60000
+#define RECHECK_MS      30000
 #define HELP_MS         30000
 
 const struct schedule *repositories_schedule(const struct repositories *all, uint32_t number)
@@ -132,6 +134,16 @@ static bool must_wait(const struct repositories *all, uint32_t number)
         }
     }
     return !all->search.is_known;
+}
+
+/* A question that fails by accident would end a backup in that repository, so none is asked then.
+ */
+void repositories_recheck(struct repositories *all, const struct schedule_facts *facts)
+{
+    if (facts->conf->offsite_every_ms != 0 && all->search.asks_for == 0 && !must_wait(all, 1) &&
+        time_has_lasted(all->search.searched_ms, RECHECK_MS, facts->now_ms)) {
+        all->search.searched_ms = 0;
+    }
 }
 
 static bool has_last_backup(const struct repositories *all, uint32_t number)
@@ -308,8 +320,9 @@ void repositories_report(
             findings_add(
                 found, FINDING_BACKUP_REPOSITORY_FAILS,
                 "auto_backup.offsite_every is set, but pgbackrest.conf on this node names no "
-                "second "
-                "repository",
+                "second repository, so the off-site copy gets no WAL and no backups while this "
+                "node is the primary; add the repository to that file, or to retire it, run "
+                "`" CTL_NAME " edit-config -s auto_backup.offsite_every=0`",
                 "");
         }
         return;

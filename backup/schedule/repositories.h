@@ -45,6 +45,10 @@ void repositories_report(
     const struct repositories *all, const struct schedule_facts *facts, struct pg_backups *shown,
     struct findings *found);
 
+/* Call it before a tick. While off-site backups are scheduled, it makes the search due twice a
+ * minute, because nothing else shows that a repository has been removed from the file. */
+void repositories_recheck(struct repositories *all, const struct schedule_facts *facts);
+
 const struct schedule *repositories_schedule(const struct repositories *all, uint32_t number);
 
 /* The set of all repositories if there are several, and otherwise the empty one. */

@@ -309,6 +309,14 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
         }
         return list(&job, directory) == CTL_OK ? backup_show_noted(&job.repository) : CTL_FAILED;
     }
+    if (call.count == 1 && stanza == NULL && directory != NULL && repos_read_name(directory) == 0 &&
+        (text_equal(verb, "list") || text_equal(verb, "now") || text_equal(verb, "verify"))) {
+        (void)ctl_error(
+            "--repository \"%s\": give the name that pgbackrest.conf uses, from repo1 to repo%d%s",
+            directory, BACKUPS_REPOSITORIES,
+            text_equal(verb, "list") ? ", or a directory together with --stanza" : "");
+        return CTL_USAGE;
+    }
     if ((!enables && !lists && !verifies && !(is_plain && text_equal(verb, "now"))) ||
         (further != NULL && (stanza != NULL || job.restarts))) {
         return ctl_call_usage(&call, usage);

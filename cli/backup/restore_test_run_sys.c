@@ -247,6 +247,7 @@ void restore_test_try(struct restore_test *test)
     int status;
 
     test->recovery.use = RECOVERY_COPY;
+    test->recovery.is_test = true;
     dirs_copy_path(test->recovery.dir, DIRS_PATH("%s/" SCRATCH_DATA, test->scratch.dir));
     handle_stops(note_stop);
     (void)signal(SIGPIPE, SIG_IGN); /* The copy is removed even if nobody reads the output. */

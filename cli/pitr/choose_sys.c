@@ -356,9 +356,10 @@ static enum status take_verdict(
         return ERR(
             err, REFUSED,
             "the timelines of the archive branch, and no primary tells whether %" PRIu32
-            " or %" PRIu32
-            " is the cluster's. Choose one with --timeline, or give a time with --to",
-            found->present, found->highest);
+            " or %" PRIu32 " is the cluster's. Choose one with --timeline%s",
+            found->present, found->highest,
+            choice->recovery->is_test ? ", or take a new backup in this repository"
+                                      : ", or give a time with --to");
     case BACKUPS_NO_HISTORY:
         return ERR(
             err, NOT_FOUND,

@@ -67,6 +67,7 @@ struct recovery {
     struct recovery_target target;
     enum recovery_use use;
     bool is_trial; /* RECOVERY_ALONE ends before a CREATE TABLESPACE, whose place may be in use. */
+    bool is_test;  /* It is for `backup test`, whose user cannot choose a target. */
     const char *programs;
     const char *user;     /* A superuser. */
     const char *database; /* RECOVERY_COPY needs only this one; NULL: all. */

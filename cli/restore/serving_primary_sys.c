@@ -1,5 +1,6 @@
 #include "cli/restore/serving_primary_sys.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,11 +8,15 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "base/number.h"
 #include "base/path.h"
+#include "base/time.h"
 #include "cli/kit/await.h"
 #include "cli/kit/run_sys.h"
 #include "cli/member.h"
+#include "cli/pitr/repository/repository_sys.h"
 #include "cli/restore/directory_sets_sys.h"
+#include "pgctl/format/wal.h"
 #include "pgctl/sql/session.h"
 #include "pgctl/sql/sql_pq.h"
 
@@ -19,6 +24,8 @@
 #define POLL_MS    25
 #define ARCHIVE_MS 20000 /* For each segment. */
 #define CATALOG_MS 10000
+#define LIST_MS    2000
+#define TMP        ".tmp"
 
 struct work {
     struct restore *restore;
@@ -228,25 +235,87 @@ void serving_await_backlog(const struct restore *restore)
     }
 }
 
-/* The archiver takes the oldest file first, and removes the mark of each. */
-static enum status await_archive(struct query *query, struct err *err)
+/* pgBackRest writes a segment as NAME-CHECKSUM with a temporary suffix, and then renames it. */
+static bool lists_segment(const char *listing, const char *segment)
+{
+    for (const char *at = listing; (at = strstr(at, segment)) != NULL; at++) {
+        const size_t length = strcspn(at, "\"");
+
+        if (at[strlen(segment)] == '-' &&
+            strncmp(at + length - strlen(TMP), TMP, strlen(TMP)) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Counts the segments in `names`, which has no separators, that the restore's repository lacks. */
+static enum status count_missing(
+    const struct restore *restore, const char *names, uint64_t *count, struct err *err)
+{
+    const struct repository repository = {.backup = restore->recovery.backup};
+    char folder[BACKUPS_FOLDER_DIGITS + 1] = "";
+    char segment[WAL_SEGMENT_NAME_SIZE];
+    struct backups_call call;
+    struct backups backups;
+    char *listing = NULL;
+    enum status status = repository_read(&repository, &backups, err);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    for (*count = 0; *names != '\0'; names += strlen(segment)) {
+        text_print(segment, sizeof segment, "%.24s", names);
+        if (listing == NULL || !text_starts_with(segment, folder)) {
+            free(listing);
+            listing = NULL;
+            text_print(folder, sizeof folder, "%.*s", BACKUPS_FOLDER_DIGITS, segment);
+            backups_call_listing(&call, &repository.backup, &backups, folder);
+            status = repository_run(&repository, &call, &listing, err);
+        }
+        if (status != STATUS_OK) {
+            backups_free(&backups);
+            return status;
+        }
+        *count += !lists_segment(listing, segment);
+    }
+    free(listing);
+    backups_free(&backups);
+    return STATUS_OK;
+}
+
+/* The archiver takes the oldest file first, and removes the mark of each. While one of several
+ * repositories is away, the marks stay although the others get the files. A copy needs only one. */
+static enum status await_archive(
+    const struct restore *restore, struct query *query, struct err *err)
 {
     struct await await = await_begin(NULL, ARCHIVE_MS, POLL_MS);
+    bool may_list = restore->recovery.use == RECOVERY_COPY;
+    uint64_t listed_ms = clock_boot_ms();
     uint64_t waiting = UINT64_MAX;
-    char sql[256];
+    char sql[320];
 
     sql_print(
         sql, sizeof sql,
-        "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name ~ '^.{24}.ready$' AND"
+        "SELECT count(*), string_agg(left(name, 24), '' ORDER BY name)"
+        " FROM pg_ls_archive_statusdir() WHERE name ~ '^.{24}.ready$' AND"
         " left(name, 24) COLLATE \"C\" <= '%.24s'",
         query_value(query, 0, 0));
     while (query_run(query, sql, err) == STATUS_OK) {
-        const uint64_t count = strtoull(query_value(query, 0, 0), NULL, 10);
+        uint64_t count = u64_min(strtoull(query_value(query, 0, 0), NULL, 10), waiting);
+        uint64_t missing = count;
+        struct err unread; /* Then only the marks count, and the plan reports the cause. */
 
+        if (count != 0 && may_list && time_since(clock_boot_ms(), listed_ms) >= LIST_MS) {
+            may_list =
+                count_missing(restore, query_value(query, 0, 1), &missing, &unread) == STATUS_OK;
+            count = may_list ? u64_min(count, missing) : count;
+            listed_ms = clock_boot_ms();
+        }
         if (count == 0) {
             return STATUS_OK;
         }
-        await_tell(&await, "The archive still lacks %s files of WAL", query_value(query, 0, 0));
+        await_tell(&await, "The archive still lacks %" PRIu64 " files of WAL", count);
         if (!bear_with(&await, count < waiting)) {
             return ERR(err, TIMEOUT, "its archiver makes no progress; PostgreSQL's log says why");
         }
@@ -265,7 +334,7 @@ bool serving_archive(struct restore *restore)
         restore->recovery.plan.written_lsn = strtoull(query_value(query, 0, 0), NULL, 10);
         is_done = query_run(query, SESSION_COMMIT_MESSAGE("'restore'"), &err) == STATUS_OK &&
                   query_run(query, "SELECT pg_walfile_name(pg_switch_wal())", &err) == STATUS_OK &&
-                  await_archive(query, &err) == STATUS_OK;
+                  await_archive(restore, query, &err) == STATUS_OK;
     }
     if (!is_done && restore->recovery.live != NULL) {
         (void)printf("The archive may lack the newest WAL of the cluster: %s\n", err.text);

@@ -76,7 +76,9 @@ def wait_for_segment(lab, repository, segment):
 
 def last_mark_in_a_copy(lab, *options):
     copy = lab.scratch / "copy"
-    lab.ctl("restore", "--to", "latest", "--into", str(copy), "--port", "15432", *options, on="n1")
+    done = lab.ctl("restore", "--to", "latest", "--into", str(copy), "--port", "15432", *options,
+                   on="n1")
+    assert "may lack the newest WAL" not in done.stdout, done.stdout
     said = subprocess.check_output(
         [*AS_POSTGRES, POSTGRES_PROGRAMS / "psql", "-XAt", "-h", copy, "-p", "15432", "-c",
          "SELECT max(n) FROM marks"], text=True, cwd="/")
@@ -145,6 +147,7 @@ def test_one_command_brings_backups_that_the_repositorys_retention_expires(lab):
     local = lab.repository.labels()
     done = ctl_when_unlocked(lab, "backup", "enable", "repo2")
     assert done.returncode == 0, done.stdout + done.stderr
+    assert "repo1-retention-full" not in done.stdout + done.stderr
     [first] = fulls(lab.offsite)
     lab.patch_config({"auto_backup": {"offsite_every": 10, "offsite_full_every": 0}})
     lab.wait_for(lambda: fulls(lab.offsite) and first not in fulls(lab.offsite), "the expiry")
@@ -162,6 +165,12 @@ def test_backup_list_and_the_metrics_name_each_repository(lab):
     assert f"pgbaton_repository_up{labels} 1\n" in metrics
     assert f"pgbaton_repository_encrypted{labels} 1\n" in metrics
     assert f"pgbaton_repository_backup_timestamp_seconds{labels} 1" in metrics
+
+
+@pytest.mark.parametrize("verb", ["list", "now", "verify"])
+def test_a_wrong_name_of_a_repository_is_explained(lab, verb):
+    done = lab.ctl("backup", verb, "--repository", "offsite", on="n1", check=False)
+    assert done.returncode == 2 and "from repo1 to repo4" in done.stderr, done.stderr
 
 
 def test_the_local_repository_gets_wal_while_the_other_is_away(lab):
@@ -235,3 +244,25 @@ def test_allow_gap_drops_only_wal_that_the_local_repository_has(lab):
     lab.wait_for(lambda: promise(lab)["repositories"][1]["last"] != before, "a backup in repo2")
     wait_for_calm(lab)
     assert len(promise(lab)["windows"]) == 1 and not promise(lab)["damaged"]
+
+
+@pytest.mark.long
+def test_the_removal_of_the_repository_is_reported_until_it_is_retired(lab):
+    wait_for_calm(lab)
+    lines = options(lab).read_text().splitlines(keepends=True)
+    options(lab).write_text("".join(line for line in lines if not line.startswith("repo2-")))
+    said = lab.wait_for(lambda: finding(lab, "backup_repository_fails"), "the warning")
+    assert "gets no WAL and no backups" in said and "auto_backup.offsite_every=0`" in said, said
+    lab.ctl("edit-config", "--force", "-s", "auto_backup.offsite_every=0", on="n1")
+    lab.wait_for(lambda: not finding(lab, "backup_repository_fails"), "the end of the warning")
+    wait_for_segment(lab, lab.repository, switch(lab))
+
+
+def test_backup_test_advises_only_its_own_options_where_timelines_branch(lab):
+    [archive] = lab.repository.path.glob("archive/demo/*-1")
+    history = archive / "00000009.history"
+    history.write_text("1\t0/1000000\tno recovery target specified\n")
+    done = lab.ctl("backup", "test", "--scratch", str(lab.scratch), on="n1", check=False)
+    history.unlink()
+    said = done.stdout + done.stderr
+    assert "--timeline, or take a new backup" in said and "--to" not in said, said

@@ -294,6 +294,13 @@ static void report(struct local *local)
     (void)problem_tell(local, TOPIC_BACKUP, &found);
 }
 
+static void recheck_repositories(struct local *local)
+{
+    const struct schedule_facts facts = collect_facts(local);
+
+    repositories_recheck(&local->backup->repositories, &facts);
+}
+
 /* The status query answers more often than the schedule ever wants to wake, so it needs no timer.
  */
 void backup_watch(struct local *local)
@@ -306,6 +313,7 @@ void backup_watch(struct local *local)
         (local->facts.writable && local->backup->history == NULL)) {
         ask_server(local);
     }
+    recheck_repositories(local);
     step(local, (struct schedule_event){.kind = SCHEDULE_TICK});
     report(local);
 }
