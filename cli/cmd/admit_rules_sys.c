@@ -359,6 +359,19 @@ static bool has_address(const struct hba_entry *entry, const struct hba_entry *w
     return has_same_logins(entry, &moved);
 }
 
+void admit_note_present(struct admit_rules *rules, struct admit_logins logins)
+{
+    const struct hba_entry wanted = admit_make_rule(rules->tree, logins, "reject");
+
+    for (size_t i = 0; i < rules->order.count; i++) {
+        const struct hba_entry *one = &rules->order.entries[i];
+
+        if (!rejects(one) && hba_order_covers(&wanted, one, NULL) && has_address(one, &wanted)) {
+            hba_order_insert(&rules->present, rules->present.count, *one);
+        }
+    }
+}
+
 static enum status refuse_missing(
     const struct admit_rules *rules, struct admit_logins logins, enum admit_removal removal,
     struct err *err)

@@ -23,6 +23,7 @@ struct admit_rules {
     const struct node *samenet; /* See hba_order_find_samenet(). */
     struct hba_order order;
     struct hba_order changed; /* The rules that were added or removed. */
+    struct hba_order present; /* See admit_note_present(). */
 };
 
 /* Spells the name that was typed for `option`. NULL stands for all. */
@@ -39,6 +40,9 @@ MUST_CHECK enum status admit_allow(
 MUST_CHECK enum status admit_like_samenet(
     struct admit_rules *rules, const struct node *networks, struct err *err);
 void admit_reject(struct admit_rules *rules, struct admit_logins logins);
+
+/* Adds to `present` the rules with exactly this address that allow some of these logins. */
+void admit_note_present(struct admit_rules *rules, struct admit_logins logins);
 
 enum admit_removal {
     ADMIT_REMOVE_ALLOW,

@@ -7,6 +7,7 @@
 #include "base/name.h"
 #include "cli/cmd.h"
 #include "cli/cmd/admit_members_sys.h"
+#include "cli/cmd/admit_names_sys.h"
 #include "cli/edit.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/samenet_sys.h"
@@ -18,6 +19,7 @@
 
 #define KEYWORD_SIZE 16
 #define KEY          "postgresql.pg_hba"
+#define USAGE        "admit [OPTION]... NET..."
 #define NOTES_MAX    10
 #define COMPARED_MAX 64 /* The notes are for this many changed rules, of perhaps thousands. */
 
@@ -80,6 +82,13 @@ static enum status read_address(
     if ((origin == HBA_ORIGIN_ALL && (job->rejects || job->removes)) ||
         (origin == HBA_ORIGIN_SAMENET && !copies_samenet(job))) {
         typed = word;
+    } else if ((job->rejects || job->removes) && samenet_is_every_address(typed)) {
+        return ERR(
+            err, INVALID,
+            "\"%s\" matches every address of its IP version. To reject a role or database from all "
+            "addresses, or to undo that, omit the network. For other rules use `" CTL_NAME
+            " edit-config`",
+            typed);
     } else if (samenet_read_networks(tree, &typed, 1, &unused, err) != STATUS_OK) {
         return err->status;
     }
@@ -95,6 +104,11 @@ static enum status read_request(
     if (status == STATUS_OK) {
         status = admit_spell_name(tree, "--database", job->database, &job->logins.database, err);
     }
+    if (status == STATUS_OK && !job->removes &&
+        (admit_check_name("--role", job->role, err) != STATUS_OK ||
+         admit_check_name("--database", job->database, err) != STATUS_OK)) {
+        return err->status;
+    }
     job->addresses = tree_list(tree);
     for (int i = 0; i < call->count && status == STATUS_OK; i++) {
         status = read_address(tree, job, call->words[i], err);
@@ -102,10 +116,55 @@ static enum status read_request(
     return status == STATUS_OK && call->count == 0 ? read_address(tree, job, "all", err) : status;
 }
 
+static bool take_one(const char *option, const struct options_list *typed, const char **name)
+{
+    if (typed->count > 1) {
+        (void)ctl_error(
+            "%s was specified more than once. Run the command once for each name", option);
+        return false;
+    }
+    *name = typed->count == 1 ? typed->values[0] : NULL;
+    return true;
+}
+
+/* Why a call without a network is incomplete; NULL: it is not. */
+static const char *find_missing(const struct admission *job)
+{
+    if (job->rejects) {
+        return is_for_all(job) ? "with --reject, specify a network, --role or --database" : NULL;
+    }
+    return job->removes ? "specify the network of the rule to remove. If the rule is a reject, add "
+                          "--reject"
+                        : "specify the network to allow, such as 10.1.0.0/24";
+}
+
 /* --- The new list --- */
+
+/* In pg_hba, the database `all` does not match physical replication, which can copy all data. So
+ * such a reject has two rules. A removal succeeds if it finds either. */
+static enum status change_whole_reject(
+    struct admission *job, struct admit_logins logins, struct err *err)
+{
+    const struct admit_logins physical = {"replication", logins.role, logins.address};
+    struct err no_physical;
+    enum status status;
+
+    if (!job->removes) {
+        admit_reject(&job->rules, logins);
+        admit_reject(&job->rules, physical);
+        return STATUS_OK;
+    }
+    status = admit_remove(&job->rules, logins, ADMIT_REMOVE_REJECT, err);
+    return admit_remove(&job->rules, physical, ADMIT_REMOVE_REJECT, &no_physical) == STATUS_OK
+               ? STATUS_OK
+               : status;
+}
 
 static enum status change_one(struct admission *job, struct admit_logins logins, struct err *err)
 {
+    if (job->rejects && job->database == NULL) {
+        return change_whole_reject(job, logins, err);
+    }
     if (job->removes) {
         return admit_remove(
             &job->rules, logins,
@@ -144,6 +203,11 @@ static enum status change_rules(struct tree *tree, struct admission *job, struct
         .samenet = hba_order_find_samenet(tree, job->cluster),
         .order = hba_order_read(tree, old),
     };
+    for (const struct node *at = job->addresses->first;
+         at != NULL && !job->rejects && !job->removes; at = at->next) {
+        logins.address = at->text;
+        admit_note_present(&job->rules, logins);
+    }
     if (copies_samenet(job)) {
         return admit_like_samenet(&job->rules, job->addresses, err);
     }
@@ -191,20 +255,21 @@ static int refuse_size(const struct admission *job)
 
 /* --- What the user sees --- */
 
-/* Whether `other` works against the wish of the user for some logins of a changed rule. */
-static bool is_contrary(const struct admission *job, const struct hba_entry *other)
+/* Whether `other` works against the wish of the user for some logins of a rule in `asked`. */
+static bool is_contrary(
+    const struct admission *job, const struct hba_order *asked, const struct hba_entry *other)
 {
     const struct admit_rules *rules = &job->rules;
 
     if (hba_rule_rejects(&other->rule) != (job->rejects == job->removes)) {
         return false;
     }
-    for (size_t i = 0; i < rules->changed.count && i < COMPARED_MAX; i++) {
-        const struct hba_entry *changed = &rules->changed.entries[i];
+    for (size_t i = 0; i < asked->count && i < COMPARED_MAX; i++) {
+        const struct hba_entry *one = &asked->entries[i];
 
-        if (hba_rule_rejects(&changed->rule) == job->rejects &&
-            hba_order_may_overlap(other, changed, rules->samenet) &&
-            (job->removes || !hba_order_covers(other, changed, rules->samenet))) {
+        if (hba_rule_rejects(&one->rule) == job->rejects &&
+            hba_order_may_overlap(other, one, rules->samenet) &&
+            (job->removes || !hba_order_covers(other, one, rules->samenet))) {
             return true;
         }
     }
@@ -217,7 +282,8 @@ static void add_contrary(const struct admission *job, struct text *out)
     uint32_t count = 0;
 
     for (size_t i = 0; i < order->count && count <= NOTES_MAX; i++) {
-        if (!is_contrary(job, &order->entries[i])) {
+        if (!is_contrary(job, &job->rules.changed, &order->entries[i]) &&
+            !is_contrary(job, &job->rules.present, &order->entries[i])) {
             continue;
         }
         if (count++ == 0) {
@@ -228,6 +294,20 @@ static void add_contrary(const struct admission *job, struct text *out)
         text_add(out, "    ");
         visible_add(out, count > NOTES_MAX ? "..." : order->entries[i].text);
         text_add(out, "\n");
+    }
+}
+
+/* What the rules will not do, although the user may expect it. */
+static void add_gaps(const struct admission *job, struct text *out)
+{
+    if (job->removes) {
+        return;
+    }
+    admit_tell_unknown_names(&job->node, job->role, job->database, out);
+    if (job->rejects && job->database != NULL && text_equal(job->database, "all")) {
+        text_add(
+            out, "Note: --database all does not reject physical replication. To reject that too, "
+                 "omit --database.\n");
     }
 }
 
@@ -250,6 +330,7 @@ static int show(struct ctl *ctl, const struct admission *job, const struct node 
     } else {
         add_contrary(job, &ctl->text);
     }
+    add_gaps(job, &ctl->text);
     return ctl_print(ctl);
 }
 
@@ -297,7 +378,9 @@ static int admit(struct ctl *ctl, struct admission *job)
     }
     if (job->rules.changed.count == 0) {
         (void)printf("pg_hba already has these rules.\n");
-        return CTL_OK;
+        add_gaps(job, &ctl->text);
+        add_contrary(job, &ctl->text);
+        return ctl_print(ctl);
     }
     if (show(ctl, job, patch) != CTL_OK) {
         return CTL_FAILED;
@@ -331,10 +414,12 @@ static int admit(struct ctl *ctl, struct admission *job)
 int cmd_admit(struct ctl *ctl, int argc, char **argv)
 {
     static struct admission job;
+    struct options_list roles = {.count = 0};
+    struct options_list databases = {.count = 0};
     const struct options_spec specs[] = {
-        OPTION_VALUE("role", 0, &job.role, "ROLE", "only for this database role"),
-        OPTION_VALUE(
-            "database", 0, &job.database, "NAME", "only for this database, or for replication"),
+        OPTION_LIST("role", 0, &roles, "ROLE", "only for this database role"),
+        OPTION_LIST(
+            "database", 0, &databases, "NAME", "only for this database, or for replication"),
         OPTION_FLAG("reject", 0, &job.rejects, "reject these logins"),
         OPTION_FLAG("remove", 0, &job.removes, "remove the rule that the other options describe"),
         OPTION_FLAG("check", 0, &job.checks, "only show the rules"),
@@ -343,8 +428,16 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct err err;
 
-    if (!call.ok || (call.count == 0 && (!job.rejects || is_for_all(&job)))) {
-        return ctl_call_usage(&call, "admit [OPTION]... NET...");
+    if (!call.ok) {
+        return ctl_call_usage(&call, USAGE);
+    }
+    if (!take_one("--role", &roles, &job.role) ||
+        !take_one("--database", &databases, &job.database)) {
+        return CTL_USAGE;
+    }
+    if (call.count == 0 && find_missing(&job) != NULL) {
+        (void)ctl_error("%s", find_missing(&job));
+        return ctl_call_usage(&call, USAGE);
     }
     if (read_request(&ctl->tree, &job, &call, &err) != STATUS_OK ||
         this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||

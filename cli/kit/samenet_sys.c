@@ -9,12 +9,25 @@
 
 #include "base/assert.h"
 #include "base/ip_sys.h"
+#include "base/name.h"
 #include "cli/kit/place_sys.h"
 #include "cli/member.h"
 #include "conf/value.h"
 #include "pgfiles/hba_rule.h"
 
 /* --- Networks --- */
+
+bool samenet_is_every_address(const char *typed)
+{
+    const size_t length = strcspn(typed, "/");
+    char address[IP_TEXT_SIZE];
+    struct text text;
+    struct ip ip;
+
+    text_init(&text, address, sizeof address);
+    text_add_bytes(&text, typed, length);
+    return text_equal(&typed[length], "/0") && ip_parse(address, &ip);
+}
 
 enum status samenet_read_networks(
     struct tree *tree, const char *const typed[], size_t count, struct node **networks,
@@ -26,10 +39,18 @@ enum status samenet_read_networks(
         uint32_t bits = 0;
         struct ip ip;
 
+        if (samenet_is_every_address(typed[i])) {
+            return ERR(
+                err, INVALID,
+                "\"%s\" matches every address of its IP version, and is refused as a precaution. "
+                "Specify the networks of your clients, such as 10.1.0.0/24, or write the rule "
+                "with `" CTL_NAME " edit-config`",
+                typed[i]);
+        }
         if (!value_network(typed[i], address, sizeof address, &bits) || !ip_parse(address, &ip)) {
             return ERR(
                 err, INVALID,
-                "\"%s\" is no network; give ADDRESS/BITS with at least one bit, such as "
+                "\"%s\" is not a valid network. Specify an address and a prefix length, such as "
                 "10.1.0.0/24, or 10.1.0.5/32 for one machine",
                 typed[i]);
         }

@@ -16,6 +16,9 @@ MUST_CHECK enum status samenet_read_networks(
     struct tree *tree, const char *const typed[], size_t count, struct node **networks,
     struct err *err);
 
+/* True for a network with the prefix length 0, which that function refuses. */
+bool samenet_is_every_address(const char *typed);
+
 /* Makes a list of the networks that samenet means on this machine, without its loopback. */
 MUST_CHECK enum status samenet_own_networks(
     struct tree *tree, struct node **networks, struct err *err);

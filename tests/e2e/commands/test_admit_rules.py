@@ -14,6 +14,7 @@ NODES = [f"hostssl {who} 127.0.0.{n}/32 scram-sha-256"
          for n in (1, 2, 3) for who in ("all postgres", "replication replicator")]
 USUAL = ["local all all peer", NEAR, *NODES]
 BAN = "host all intern all reject"
+COPY_BAN = "host replication intern all reject"
 
 
 class Rules:
@@ -63,8 +64,11 @@ def make_rules(cluster):
      [USUAL[0], "hostssl all app 127.0.0.9/32 scram-sha-256", *USUAL[1:]]),
     ("--database sameuser --role a\"b#c 2001:db8::/64",
      [*USUAL, 'hostssl "sameuser" "a""b#c" 2001:db8::/64 scram-sha-256']),
-    ("--reject --role intern", [BAN, *USUAL]),
-    ("--reject 203.0.113.0/25", ["host all all 203.0.113.0/25 reject", *USUAL]),
+    ("--reject --role intern", [COPY_BAN, BAN, *USUAL]),
+    ("--reject --role intern --database all", [BAN, *USUAL]),
+    ("--reject --role intern --database replication", [COPY_BAN, *USUAL]),
+    ("--reject 203.0.113.0/25", ["host replication all 203.0.113.0/25 reject",
+                                 "host all all 203.0.113.0/25 reject", *USUAL]),
 ])
 def test_a_rule_is_added_once_and_can_be_removed(rules, words, wanted):
     assert "Success" in rules.admit(words) and rules.lines == wanted
@@ -76,7 +80,33 @@ def test_a_rule_is_added_once_and_can_be_removed(rules, words, wanted):
 def test_a_hidden_reject_moves_to_the_top(rules):
     rules.lines = [*USUAL, BAN]
     rules.admit("--reject --role intern")
-    assert rules.lines == [BAN, *USUAL]
+    assert rules.lines == [COPY_BAN, BAN, *USUAL]
+
+
+@pytest.mark.parametrize("half", [BAN, COPY_BAN])
+def test_half_of_a_reject_is_completed_or_removed(rules, half):
+    rules.lines = [half, *USUAL]
+    rules.admit("--reject --role intern")
+    assert set(rules.lines[:2]) == {BAN, COPY_BAN} and rules.lines[2:] == USUAL
+    rules.lines = [half, *USUAL]
+    rules.admit("--remove --reject --role intern")
+    assert rules.lines == USUAL
+
+
+def test_a_reject_for_the_database_all_says_that_it_spares_replication(rules):
+    assert "not reject physical replication" in rules.admit(
+        "--reject --role replicator --database all")
+
+
+@pytest.mark.parametrize("words", ["203.0.113.0/25", "--database shop 203.0.113.0/25"])
+def test_a_repeated_allow_names_the_reject_that_hides_a_part_of_it(rules, words):
+    rules.admit(words)
+    rules.admit("--reject 198.51.100.0/24")
+    assert "still reject" not in rules.admit(words)
+    rules.admit("--reject --role intern")
+    said = rules.admit(words)
+    assert "already" in said and not rules.cluster.changes
+    assert said.endswith(f"can still reject some of the same logins:\n    {BAN}\n")
 
 
 def test_an_exception_comes_before_its_reject_and_lifts_no_other_one(rules):
@@ -86,8 +116,9 @@ def test_an_exception_comes_before_its_reject_and_lifts_no_other_one(rules):
     for words in ("203.0.113.5/32", "--role all 203.0.113.5/32"):
         rules.lines = before
         assert f"can still reject some of the same logins:\n    {BAN}\n" in rules.admit(words)
-        assert rules.lines == [BAN, "hostssl all all 203.0.113.5/32 scram-sha-256",
-                               "host all all 203.0.113.0/24 reject", *USUAL]
+        assert rules.lines == ["host replication all 203.0.113.0/24 reject", BAN,
+                               "hostssl all all 203.0.113.5/32 scram-sha-256",
+                               "host all all 203.0.113.0/24 reject", COPY_BAN, *USUAL]
         assert "already" in rules.admit(words)
     rules.refuse("203.0.113.0/24", "admit --remove --reject")
 
@@ -109,6 +140,7 @@ def test_a_new_network_does_not_inherit_trust(rules):
 @pytest.mark.parametrize("words", [
     "--reject 127.0.0.0/24", "--reject 127.0.0.3/32", "--reject SameNet", "--reject all",
     "--reject --role postgres", "--reject --database postgres", "--reject --database replication",
+    "--reject --role replicator", "--reject --role replicator 127.0.0.2/32",
     "--remove --role replicator --database replication 127.0.0.2/32"])
 def test_the_members_are_not_locked_out(rules, words):
     rules.refuse(words, "would lock out a member")
@@ -145,14 +177,37 @@ def test_thousands_of_rules_are_copied_and_removed(rules):
     assert rules.lines == many
 
 
+@pytest.mark.parametrize("words, status, reason", [
+    ("--reject --role a --role b", 2, "--role was specified more than once"),
+    ("--database a --database b 203.0.113.0/25", 2, "--database was specified more than once"),
+    ("--reject --role 10.1.0.0/16", 1, "looks like a network"),
+    ("--reject --role 10.1.0.5", 1, "looks like a network"),
+    ("--reject --role 10.1/16", 1, "looks like a network"),
+    ("--reject --database 2001:db8::/64", 1, "looks like a network"),
+    ("", 2, "specify the network to allow"),
+    ("--role app", 2, "specify the network to allow"),
+    ("--reject", 2, "specify a network, --role or --database"),
+    ("--remove --role intern", 2, "add --reject"),
+    ("0.0.0.0/0", 1, "matches every address"),
+    ("--role app ::/0", 1, "matches every address"),
+    ("--reject --role intern 0.0.0.0/0", 1, "omit the network"),
+])
+def test_a_mistake_is_explained(rules, words, status, reason):
+    done = rules.run("admit", *words.split())
+    assert done.returncode == status and reason in done.stderr and not rules.cluster.changes
+
+
+def test_a_name_that_cannot_be_looked_up_is_accepted_with_a_note(rules):
+    said = rules.admit("--reject --role 2024.1")
+    assert 'could not check whether role "2024.1" exists' in said and "Success" in said
+
+
 def test_bad_input_changes_nothing(rules):
     rules.refuse("--role a,b 203.0.113.0/25", "specify one name")
     rules.refuse("--reject --role +staff", "specify one name")
     rules.refuse(f"--reject --database {'d' * 64}", "1 to 63 bytes")
-    rules.refuse("--role app all", "is no network")
+    rules.refuse("--role app all", "is not a valid network")
     refused(rules.run("admit", "--reject", "--role", "a\nhost all all all trust"), "control")
-    for words in ("--reject", "--remove", "--role app"):
-        assert rules.run("admit", *words.split()).returncode == 2
     rules.more = {"pg_hba_replica": USUAL}
     rules.refuse("--reject --role intern", "pg_hba_replica would still allow")
     rules.lines, rules.more = None, {}

@@ -11,11 +11,11 @@ RULES = ["local all all trust", "host all all samenet scram-sha-256",
 DCS = {"ttl": 10, "postgresql": {"pg_hba": RULES}}
 
 
-def await_answers(lab, role, word):
+def await_answers(lab, role, word, more=""):
     """Nobody knows a password of the role, so "password" means that a rule allows it."""
     def answer(node):
         try:
-            lab.connect(f"{dsn(node.address)} user={role} password=wrong").close()
+            lab.connect(f"{dsn(node.address)} user={role} password=wrong {more}").close()
         except psycopg2.OperationalError as error:
             return str(error)
         return "trusted"
@@ -47,6 +47,36 @@ def test_a_reject_and_its_exception_take_effect_on_each_node(lab):
     await_answers(lab, "intern", "password")
     assert "lock out a member" in admit("--reject", f"{net.SUBNET}0/24", check=False).stderr
     assert rules(lab) == RULES
+
+
+def test_a_rejected_network_cannot_replicate_but_the_members_can(lab):
+    client = f"{lab.net.addresses['client']}/32"
+    await_answers(lab, "replicator", "password", "replication=true")
+    lab.ctl("admit", "--force", "--reject", client, on="n1")
+    lab.wait_until_applied()
+    await_answers(lab, "replicator", "rejects replication", "replication=true")
+    primary = lab.wait_for_primary()
+    senders = "SELECT pid FROM pg_stat_replication WHERE state = 'streaming'"
+    old = set(lab.sql(primary, senders, where=primary))
+    lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication", where=primary)
+    lab.wait_for(lambda: len(set(lab.sql(primary, senders, where=primary)) - old) == 2,
+                 "the replicas to reconnect")
+    lab.ctl("admit", "--force", "--remove", "--reject", client, on="n1")
+    lab.wait_until_applied()
+    await_answers(lab, "replicator", "password", "replication=true")
+    assert rules(lab) == RULES
+
+
+def test_a_role_or_database_that_does_not_exist_gets_a_warning(lab):
+    def check(role, database):
+        return lab.ctl("admit", "--check", "--role", role, "--database", database, "192.0.2.0/24",
+                       on="n1").stdout
+
+    said = check("Replicator", "o'\\shop")
+    assert 'role "Replicator" does not exist' in said and 'Did you mean "replicator"?' in said
+    assert 'database "o\'\\shop" does not exist' in said and "will be added" in said
+    for names in (("replicator", "template1"), ("all", "replication")):
+        assert "exist" not in check(*names)
 
 
 def test_query_on_a_node_logs_in_with_the_settings(lab):

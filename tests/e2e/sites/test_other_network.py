@@ -80,7 +80,8 @@ def test_a_wrong_network_changes_nothing(machines):
     before = succeed(machines["a1"], "pgbatonctl show-config")
     for wrong in ("10.1.0.0", "10.1.0.0/33", "10.1.0/24", "all", "'10.1.0.0/24 trust'"):
         for command in (f"invite-cluster b1 b1={FAR['b1']} --admit", "admit --force"):
-            assert "is no network" in refuse(machines["a1"], f"pgbatonctl {command} {wrong}")
+            said = refuse(machines["a1"], f"pgbatonctl {command} {wrong}")
+            assert "is not a valid network" in said
     assert succeed(machines["a1"], "pgbatonctl show-config") == before
 
 
