@@ -10,15 +10,15 @@
 static const struct {
     enum finding_code cause;
     enum finding_code symptom;
-    bool keeps_text; /* The symptom matters, and only its usual remedy is wrong. */
+    bool keeps_text; /* The symptom matters, and only its remedy is wrong or redundant. */
 } symptoms[] = {
   /* clang-format off */
     {FINDING_DATA_BROKEN,            FINDING_DATA_FAULT,             false},
     {FINDING_DATA_BROKEN,            FINDING_CLONE_HELD_BACK,        false},
     {FINDING_CANNOT_SERVE,           FINDING_ALL_LOGINS_FAIL,        false},
-    {FINDING_DISK_FULL,              FINDING_DISK_NEARLY_FULL,       false},
+    {FINDING_DISK_FULL,              FINDING_DISK_NEARLY_FULL,       true},
     {FINDING_DISK_FULL,              FINDING_WAL_VOLUME_NEARLY_FULL, false},
-    {FINDING_WAL_VOLUME_NEARLY_FULL, FINDING_DISK_NEARLY_FULL,       false},
+    {FINDING_WAL_VOLUME_NEARLY_FULL, FINDING_DISK_NEARLY_FULL,       true},
     {FINDING_RESTARTS_FOR_SLOTS,     FINDING_NOT_STREAMING,          false},
     {FINDING_RESTARTS_FOR_SLOTS,     FINDING_SLOT_COPY_UNREADY,      false},
     {FINDING_RESTARTS_FOR_UPDATE,    FINDING_NOT_STREAMING,          false},

@@ -194,6 +194,12 @@ static void judge_member(
     struct archive_task move = {
         .lane = ARCHIVE_LANE_OVERFLOW, .kind = ARCHIVE_MOVE_SLOT, .end_lsn = end_lsn};
 
+    /* On a full disk any amount is worthwhile, also the little that follows a move of the slot. */
+    if (overflow->has_moved_slot && may_move_slot(turn->facts, look) &&
+        !saves_server(look, end_lsn)) {
+        tell_nothing(turn);
+        return;
+    }
     tell_shortage(turn, FINDING_DOWN_MEMBER_KEEPS_WAL, members_slot(look)->name);
     if (!may_move_slot(turn->facts, look) || !saves_server(look, end_lsn)) {
         return;

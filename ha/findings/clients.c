@@ -56,14 +56,14 @@ static void collect_limits(const struct pg_use uses[PG_USE_KINDS], struct findin
     }
 }
 
-static bool is_slot_of_member(const struct ha *ha, const char *name)
+static const struct pg_slot *find_slot_of_member(const struct ha *ha, const char *name)
 {
     for (uint32_t i = 0; i < ha->slots.count; i++) {
         if (ha->slots.items[i].node != 0 && text_equal(ha->slots.items[i].name, name)) {
-            return true;
+            return &ha->slots.items[i];
         }
     }
-    return false;
+    return NULL;
 }
 
 static void collect_wal_disk(const struct ha *ha, struct findings *found)
@@ -76,11 +76,16 @@ static void collect_wal_disk(const struct ha *ha, struct findings *found)
 
     if (ha->facts.writable && slot->used >= PG_SLOT_TOLD_BYTES &&
         (slot->used >= SLOT_MAX_BYTES || (knows_disk && slot->used >= part_bytes))) {
-        if (!is_slot_of_member(ha, slot->name)) {
+        const struct pg_slot *owned = find_slot_of_member(ha, slot->name);
+        /* `used` includes what wal_keep_size keeps anyway, even after the slot has given up its
+         * WAL. backup/archive/overflow.c measures the slot of a full member without that. */
+        const bool is_measured = owned != NULL && owned->is_full && slot->used < SLOT_MAX_BYTES;
+
+        if (owned == NULL) {
             findings_add(
                 found, FINDING_SLOT_FORGOTTEN, slot->name, finding_bytes(slot->used),
                 knows_disk ? finding_bytes(around->wal_free_bytes) : "an unknown amount");
-        } else if (!findings_find(found, FINDING_DOWN_MEMBER_KEEPS_WAL, NULL)) {
+        } else if (!is_measured && !findings_find(found, FINDING_DOWN_MEMBER_KEEPS_WAL, NULL)) {
             findings_add(found, FINDING_DOWN_MEMBER_KEEPS_WAL, slot->name);
         }
     }

@@ -10,9 +10,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "ha/member/member.h"
-
-/* A checkpoint of the primary, or somebody who enlarges the volume, may help until then. */
-#define STUCK_MS UINT64_C(300000)
+#include "ha/member/space_wait.h"
 
 /* A server that ends again and again is seen at slightly different positions. */
 #define PROGRESS_BYTES (UINT64_C(16) << 20)
@@ -84,7 +82,7 @@ bool space_is_overdue(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
 
-    return time_has_lasted(ha->space.since_ms, STUCK_MS, ha->now_ms) &&
+    return time_has_lasted(ha->space.since_ms, SPACE_STUCK_MS, ha->now_ms) &&
            (facts->wal_missing || (facts->space.is_full && facts->run != PG_RUN_STARTING));
 }
 
@@ -136,7 +134,7 @@ static bool runs_undamaged(const struct ha *ha, uint64_t node)
  * pass, it is delayed or too small. Then this one goes, unless synchronous commits count on it. */
 static bool may_pass_laggard(const struct ha *ha)
 {
-    return time_has_lasted(ha->space.since_ms, 2 * STUCK_MS, ha->now_ms) &&
+    return time_has_lasted(ha->space.since_ms, 2 * SPACE_STUCK_MS, ha->now_ms) &&
            !sync_counts_on_data(ha);
 }
 

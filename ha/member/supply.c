@@ -21,6 +21,7 @@
 #include "base/time.h"
 #include "base/words.h"
 #include "ha/member/member.h"
+#include "ha/member/space_wait.h"
 #include "ha/wal_loss.h"
 
 #define STARVED_MS 10000 /* Statuses and facts are a second old, and a receiver may reconnect. */
@@ -166,7 +167,13 @@ static void explain(struct ha *ha)
 {
     struct text text;
 
-    if ((needs_clone(ha) && supply_holds_back(ha, PG_ACTION_CLONE)) || !lacks_wal_for_ever(ha)) {
+    if (needs_clone(ha) && supply_holds_back(ha, PG_ACTION_CLONE)) {
+        if (supply_why_held_back(ha, PG_ACTION_CLONE) == ha->facts.why_not_kept) {
+            space_wait_explain(ha, pause_left_ms(ha));
+        }
+        return;
+    }
+    if (!lacks_wal_for_ever(ha)) {
         return;
     }
     text_init(&text, ha->why_failed, sizeof ha->why_failed);
@@ -174,7 +181,9 @@ static void explain(struct ha *ha)
     if (!ha->dynamic.clone_without_wal) {
         text_add(&text, "`pgbatonctl reinit` rebuilds the node");
     } else if (space_forbids_clone(ha)) {
-        text_add(&text, "it ran out of disk space, and is not cloned automatically");
+        text_addf(
+            &text, "it ran out of disk space, and is not cloned automatically while %s",
+            space_why_kept(ha));
     } else if (pause_left_ms(ha) > 0) {
         text_addf(
             &text,

@@ -440,6 +440,24 @@ static void test_the_slot_of_a_full_member_goes_even_without_backups(void **stat
     assert_in_range(node.move_room_bytes, 256 * MB, 400 * MB);
 }
 
+static void test_a_slot_that_was_given_up_is_not_blamed_for_what_tables_take(void **state)
+{
+    (void)state;
+    fill_a_member();
+    for (uint32_t i = 0; i < 1000 && node.move_room_bytes == 0; i++) {
+        live(1);
+    }
+    assert_int_not_equal(node.move_room_bytes, 0);
+    node.wal_per_second = 0;
+    live(60);
+    node.wal_per_second = MB;
+    live(5);
+    node.wal_per_second = 0;
+    node.table_bytes += free_bytes();
+    live(17);
+    assert_int_equal(node.told.count, 0);
+}
+
 static void test_a_full_member_costs_no_wal_in_a_pause_or_of_others(void **state)
 {
     fill_a_member();
@@ -519,6 +537,8 @@ int main(void)
         cmocka_unit_test_setup(test_that_slot_costs_a_sound_archive_nothing, reset),
         cmocka_unit_test_setup(test_that_slot_stays_without_the_key, reset),
         cmocka_unit_test_setup(test_the_slot_of_a_full_member_goes_even_without_backups, reset),
+        cmocka_unit_test_setup(
+            test_a_slot_that_was_given_up_is_not_blamed_for_what_tables_take, reset),
         cmocka_unit_test_setup(test_a_full_member_costs_no_wal_in_a_pause_or_of_others, reset),
         cmocka_unit_test_setup(test_that_slot_stays_if_tables_take_the_room, reset),
         cmocka_unit_test_setup(

@@ -465,6 +465,82 @@ static void test_the_slot_of_a_member_is_not_called_forgotten(void **state)
     assert_string_equal(codes_of(PRIMARY, &view), "down_member_keeps_wal");
 }
 
+static void test_the_slot_of_a_full_member_is_not_blamed_for_wal_keep_size(void **state)
+{
+    struct ha_view view;
+
+    (void)state;
+    lab_node(lab, PRIMARY)->ha->surroundings.wal_size_bytes = 800 * MB;
+    facts(PRIMARY)->clients.uses[PG_USE_SLOT] = (struct pg_use){"n2", .used = 128 * MB};
+    lab_run(lab, 1500);
+    assert_string_equal(codes_of(PRIMARY, &view), "down_member_keeps_wal");
+    fill(2);
+    live(2000);
+    assert_string_equal(codes_of(PRIMARY, &view), "");
+}
+
+static void test_no_worse_finding_hides_what_has_filled_the_disk(void **state)
+{
+    struct ha_view view;
+
+    (void)state;
+    findings_add(
+        &facts(PRIMARY)->findings, FINDING_DISK_NEARLY_FULL, "pg_wal", "; tables have grown");
+    facts(PRIMARY)->wal_lacks_room = true;
+    lab_run(lab, 1500);
+    assert_non_null(strstr(codes_of(PRIMARY, &view), "wal_volume_nearly_full"));
+    assert_non_null(strstr(view.members[0].problem, "tables have grown"));
+    findings_add(&facts(PRIMARY)->findings, FINDING_DISK_FULL, "pg_wal");
+    lab_run(lab, 1500);
+    assert_non_null(strstr(codes_of(PRIMARY, &view), "disk_full"));
+    assert_non_null(strstr(view.members[0].problem, "tables have grown"));
+}
+
+static void fill_and_lose_wal(uint64_t id)
+{
+    fill(id);
+    lose_wal(id);
+    text_copy_cut(facts(id)->why_not_kept, PG_TEXT_SIZE, "no room for both");
+}
+
+static bool says(uint64_t id, const char *words)
+{
+    struct ha_view view;
+
+    ha_view(lab_node(lab, PRIMARY)->ha, lab->now_ms, &view);
+    return strstr(view.members[id - 1].problem, words) != NULL;
+}
+
+static void test_one_that_waits_for_its_clone_says_when_it_comes(void **state)
+{
+    (void)state;
+    fill_and_lose_wal(2);
+    fill_and_lose_wal(3);
+    live(MINUTE_MS + 10000);
+    assert_true(says(2, "will be cloned automatically in about 4 min"));
+    assert_false(says(2, "no room") || says(2, "reinit"));
+    live(3 * MINUTE_MS);
+    assert_true(says(2, "will be cloned automatically in about 1 min"));
+    assert_cloned_soon(2);
+}
+
+static void test_no_clone_is_promised_while_something_prevents_it(void **state)
+{
+    (void)state;
+    fill_and_lose_wal(2);
+    fill_and_lose_wal(3);
+    facts(PRIMARY)->space.size.data_bytes += MB;
+    live(MINUTE_MS);
+    assert_true(says(2, "not cloned automatically while the primary's data would not fit"));
+    facts(PRIMARY)->space.size.data_bytes -= MB;
+    damage_pages(3);
+    live(5000);
+    assert_true(says(2, "not cloned automatically while fewer than two") && says(2, "no room"));
+    set_everywhere(true, true);
+    live(5000);
+    assert_false(says(2, "will be cloned") || says(3, "will be cloned"));
+}
+
 static void test_a_crash_for_lack_of_space_is_called_that(void **state)
 {
     struct ha_view view;
@@ -524,6 +600,10 @@ int main(void)
         TEST(test_lost_wal_is_no_way_around_the_delay_or_the_size),
         TEST(test_the_primary_learns_which_slot_is_of_a_full_member),
         TEST(test_the_slot_of_a_member_is_not_called_forgotten),
+        TEST(test_the_slot_of_a_full_member_is_not_blamed_for_wal_keep_size),
+        TEST(test_no_worse_finding_hides_what_has_filled_the_disk),
+        TEST(test_one_that_waits_for_its_clone_says_when_it_comes),
+        TEST(test_no_clone_is_promised_while_something_prevents_it),
         TEST(test_a_crash_for_lack_of_space_is_called_that),
         TEST(test_a_low_disk_and_a_near_wraparound_are_warnings),
     };

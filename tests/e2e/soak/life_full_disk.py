@@ -15,7 +15,7 @@ import net
 from lab import BareLab, Lab
 
 PRIMARY_MIB, REPLICA_MIB = 700, 400
-STUCK_SECONDS = 300  # See ha/member/space.c.
+STUCK_SECONDS = 300  # See ha/member/space_wait.h.
 HEALING_SECONDS = 3 * STUCK_SECONDS
 PARAMETERS = {"max_wal_size": "96MB", "min_wal_size": "32MB", "wal_keep_size": "32MB"}
 DCS = {"ttl": 30, "synchronous_mode": "quorum", "postgresql": {"parameters": PARAMETERS}}
