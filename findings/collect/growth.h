@@ -23,11 +23,15 @@ struct growth {
             uint64_t free_bytes[MACHINE_DISKS_MAX];
         } older_sized, newer_sized;
     } windows[GROWTH_WINDOWS];
+    struct growth_fall {
+        uint64_t at_ms;      /* When the free space last fell by more than noise. */
+        uint64_t free_bytes; /* The most that was free since then. */
+    } falls[MACHINE_DISKS_MAX];
 };
 
 /* Call it after each look at the machine. It sets the `outlook` of each disk that is low, such as
- * "at the current rate it is full in about 2 hours, because tables are growing". `sizes` may be
- * NULL. */
+ * "at the current rate it is full in about 2 hours, because tables are growing". A disk that is
+ * full, or has stopped filling, gets only the cause. `sizes` may be NULL. */
 void growth_describe(
     struct growth *growth, struct machine *machine, const struct sizes *sizes, uint64_t now_ms);
 

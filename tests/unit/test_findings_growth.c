@@ -82,6 +82,47 @@ static void test_a_runaway_statement_is_not_averaged_away(void **state)
     assert_non_null(strstr(grow(1U << SIZE_TEMPORARY, 300 * MB, 30), "less than 2 minutes"));
 }
 
+static void test_a_disk_that_has_stopped_filling_gets_no_forecast(void **state)
+{
+    (void)state;
+    assert_non_null(strstr(grow(1U << SIZE_TABLES, 996 * MB, 12), "less than 2 minutes"));
+    (void)grow(0, 0, 5);
+    for (uint32_t i = 0; i < 50; i++) {
+        assert_string_equal(grow(0, 0, 1), "it has stopped filling for now, but tables have grown");
+    }
+    assert_non_null(strstr(grow(1U << SIZE_TABLES, 10 * MB, 1), "it is full in"));
+}
+
+static void test_growth_in_steps_keeps_its_forecast(void **state)
+{
+    (void)state;
+    (void)grow(0, 0, 1);
+    for (uint32_t i = 0; i < 10; i++) {
+        (void)grow(1U << SIZE_WAL, 16 * MB, 1);
+        assert_non_null(strstr(grow(0, 0, 60), "it is full in"));
+    }
+}
+
+static void test_a_full_disk_gets_its_cause_and_no_forecast(void **state)
+{
+    static const char *const expected = "less than 1 MB is free, because tables have grown";
+
+    (void)state;
+    assert_string_equal(grow(1U << SIZE_TABLES, 1000 * MB, 12), expected);
+    assert_string_equal(grow(0, 0, 60), expected);
+}
+
+static void test_a_disk_that_was_full_at_the_first_look_names_its_largest_part(void **state)
+{
+    (void)state;
+    machine.disks[0].free_bytes = 0;
+    sizes.bytes[SIZE_TABLES] = 40000 * MB;
+    assert_string_equal(grow(0, 0, 1), "less than 1 MB is free");
+    sizes = (struct sizes){.bytes[SIZE_TABLES] = 80000 * MB};
+    growth = (struct growth){0};
+    assert_string_equal(grow(0, 0, 1), "less than 1 MB is free, and most of the disk holds tables");
+}
+
 static void test_wal_on_another_volume_is_not_blamed(void **state)
 {
     (void)state;
@@ -112,6 +153,10 @@ int main(void)
         TEST(test_each_cause_is_named),
         TEST(test_slow_growth_is_seen_over_an_hour),
         TEST(test_a_runaway_statement_is_not_averaged_away),
+        TEST(test_a_disk_that_has_stopped_filling_gets_no_forecast),
+        TEST(test_growth_in_steps_keeps_its_forecast),
+        TEST(test_a_full_disk_gets_its_cause_and_no_forecast),
+        TEST(test_a_disk_that_was_full_at_the_first_look_names_its_largest_part),
         TEST(test_wal_on_another_volume_is_not_blamed),
         TEST(test_only_a_low_disk_has_an_outlook_and_the_finding_shows_it),
     };
