@@ -125,6 +125,17 @@ static bool is_healthy(void)
     return healthy;
 }
 
+/* GnuTLS returns GNUTLS_E_AGAIN after each session ticket. */
+static bool receive_by_tls(gnutls_session_t session, char *answer, size_t size)
+{
+    ssize_t rc = GNUTLS_E_AGAIN;
+
+    for (int i = 0; i < 4 && rc == GNUTLS_E_AGAIN; i++) {
+        rc = gnutls_record_recv(session, answer, size);
+    }
+    return rc > 0;
+}
+
 /* A handshake, which is what costs the server, and the same question. */
 static bool is_healthy_by_tls(void)
 {
@@ -142,7 +153,7 @@ static bool is_healthy_by_tls(void)
     gnutls_transport_set_int(session, fd);
     healthy = fd >= 0 && gnutls_handshake(session) == 0 &&
               gnutls_record_send(session, request, sizeof request - 1) > 0 &&
-              gnutls_record_recv(session, answer, sizeof answer - 1) > 0 &&
+              receive_by_tls(session, answer, sizeof answer - 1) &&
               text_starts_with(answer, "HTTP/1.1 200 ");
     gnutls_deinit(session);
     gnutls_certificate_free_credentials(credentials);
