@@ -166,7 +166,8 @@ def settings_page() -> str:
 
 METRICS_HEAD = """
 `GET /metrics` of each node has these, with the labels `scope` and `name`. Those that begin with
-`patroni_` are the ones of Patroni. [Monitoring](../monitoring.md#alerts) explains the alerts.
+`patroni_` are the ones of Patroni. Those that begin with `pgbaton_repository_` exist only
+with several backup repositories. [Monitoring](../monitoring.md#alerts) explains the alerts.
 """
 
 

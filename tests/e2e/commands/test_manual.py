@@ -169,7 +169,8 @@ def test_a_node_has_the_metrics_of_the_reference(cluster):
 
     replica = cluster.whole()[1]
     assert wait_for(metrics, "metrics of the backups") == {
-        (name, kind) for name, kind, _ in generate.metrics()}
+        (name, kind) for name, kind, _ in generate.metrics()
+        if not name.startswith("pgbaton_repository_")}  # test_offsite.py has a second one.
 
 
 def test_the_daemon_takes_each_sample_of_settings(cluster):
