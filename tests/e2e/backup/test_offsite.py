@@ -251,8 +251,10 @@ def test_the_removal_of_the_repository_is_reported_until_it_is_retired(lab):
     wait_for_calm(lab)
     lines = options(lab).read_text().splitlines(keepends=True)
     options(lab).write_text("".join(line for line in lines if not line.startswith("repo2-")))
-    said = lab.wait_for(lambda: finding(lab, "backup_repository_fails"), "the warning")
-    assert "gets no WAL and no backups" in said and "auto_backup.offsite_every=0`" in said, said
+    # A call that was already due in repo2 may fail first, which has the same code.
+    lab.wait_for(lambda: "gets no WAL and no backups" in finding(lab, "backup_repository_fails"),
+                 "the warning")
+    assert "auto_backup.offsite_every=0`" in finding(lab, "backup_repository_fails")
     lab.ctl("edit-config", "--force", "-s", "auto_backup.offsite_every=0", on="n1")
     lab.wait_for(lambda: not finding(lab, "backup_repository_fails"), "the end of the warning")
     wait_for_segment(lab, lab.repository, switch(lab))
