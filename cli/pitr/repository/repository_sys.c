@@ -280,10 +280,10 @@ enum status repository_read(
 {
     struct backups_call call;
     char *json = NULL;
-    enum status status;
+    enum status status = repository_check_named(repository, err);
 
-    if (repository_check_named(repository, err) != STATUS_OK) {
-        return err->status;
+    if (status != STATUS_OK) {
+        return status;
     }
     backups_call_info(&call, &repository->backup);
     status = repository_run(repository, &call, &json, err);
