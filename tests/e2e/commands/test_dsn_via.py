@@ -61,7 +61,7 @@ def test_options_that_contradict_it_are_refused(cluster):
 
 
 @pytest.mark.parametrize(("option", "value", "remedy"), [
-    ("--via", "haproxy", "that machine and port 5000"), ("--via", "VIP", "vip or pgbouncer"),
+    ("--via", "haproxy", "that machine and port 5000"), ("--via", "address", "vip or pgbouncer"),
     ("--via", "", "vip or pgbouncer"), ("--driver", "psycopg", "use --driver libpq")])
 def test_an_unknown_value_is_named_with_its_remedy(cluster, option, value, remedy):
     result = cluster.ctl("dsn", option, value)

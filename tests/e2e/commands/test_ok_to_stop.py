@@ -21,7 +21,7 @@ def test_each_node_of_a_healthy_cluster_may_stop(lab):
 def test_wrong_input_does_not_wait(lab):
     done = lab.ctl("ok-to-stop", "--wait", "n9", check=False)
     assert done.returncode == 1 and "no such member" in done.stdout
-    for words, remedy in (("--timeout 5", "add --wait"), ("--wait --timeout 1m", "such as 5min"),
+    for words, remedy in (("--timeout 5", "add --wait"), ("--wait --timeout soon", "such as 30m"),
                           ("--wait --timeout 0", "above 0"), ("n1 n2", "[MEMBER]")):
         done = lab.ctl("ok-to-stop", *words.split(), check=False)
         assert done.returncode == 2 and remedy in done.stderr, done
