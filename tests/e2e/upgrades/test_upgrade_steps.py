@@ -29,8 +29,9 @@ DELAYED_READS = "pgbatonctl settings set tags.noloadbalance=false"
 ACCEPT_DAMAGE = "pgbatonctl edit-config -s 'accept_findings=[pages_damaged@n2]'"
 SELF_SIGNED = "pgbatonctl edit-config -s self_signed_tls=true"
 TAKE_RULES = "pgbatonctl edit-config --take NODE:pg_hba"  # It comes before the upgrade.
+NO_HOLD = "pgbatonctl settings set vip_hold_logins=false"
 STEPS = {QUORUM, PARTNERS, RETENTION, IGNORE_A_SLOT, DELAYED_READS, ACCEPT_DAMAGE, SELF_SIGNED,
-         TAKE_RULES}
+         TAKE_RULES, NO_HOLD}
 
 PARAMETERS = {"wal_level": "logical", "archive_mode": "on"}  # Each would need a restart later.
 SLOTS = ("orders", "audit")
@@ -115,6 +116,12 @@ def test_a_node_without_partners_gets_them_and_ends_no_session(lab):
     with lab.undisturbed():
         take(lab, PARTNERS)
     assert "partners_unlisted" not in checked()
+
+
+def test_the_step_that_holds_no_logins_ends_no_session(lab):
+    with lab.undisturbed():
+        take(lab, NO_HOLD)
+    assert lab.nodes["n1"].read_settings()["vip_hold_logins"] is False
 
 
 def copies(lab, slot):
