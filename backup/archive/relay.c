@@ -176,7 +176,7 @@ static void send_file(const struct archive_turn *turn, uint32_t number)
               });
 }
 
-/* A file of this timeline that waits no longer is archived or given up, and may be reused. */
+/* A file of this timeline that no longer waits was archived or dropped, and may be reused. */
 static void take_file(
     const struct archive_turn *turn, uint32_t number, const struct archive_result *found)
 {
