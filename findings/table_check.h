@@ -9,110 +9,117 @@ TOPIC(DATABASES, "The databases")
 SHARED(WRAPAROUND_STOP, DATABASES, WARNING, WRONG, "database", OUTAGE,
     "PostgreSQL refuses writes to avoid wraparound, because the database \"{*database}\"{more} has "
     "very old rows that are not frozen",
-    "end old transactions, prepared ones and unused slots, and run VACUUM there")
+    "finish old transactions, including prepared ones, drop unused slots, and run VACUUM in that "
+    "database")
 SHARED(WRAPAROUND_NEAR, DATABASES, WARNING, WRONG, "database", 0,
     "the database \"{*database}\"{more} has very old rows that are not frozen, so PostgreSQL will "
     "refuse writes to avoid wraparound",
-    "end old transactions, prepared ones and unused slots, and run VACUUM there")
+    "finish old transactions, including prepared ones, drop unused slots, and run VACUUM in that "
+    "database")
 SHARED(PAGES_DAMAGED, DATABASES, WARNING, WRONG, "database", WRONG_ROWS,
     "the database \"{*database}\"{more} has damaged pages",
-    "see PostgreSQL's log for them, and look at its disk; if this node is the primary, run "
-    CTL("switchover") "; run " CTL("reinit") " for this node once another one reads those tables "
-    "without an error; if the pages have been repaired, run SELECT pg_stat_reset() in that database "
-    "on this node, or add pages_damaged to accept_findings")
+    "find them in PostgreSQL's log, and check the disk; if this node is the primary, run "
+    CTL("switchover") "; run " CTL("reinit") " for this node once another node reads those tables "
+    "without an error; if the pages were repaired, run SELECT pg_stat_reset() in that database on "
+    "this node, or add pages_damaged to accept_findings")
 SHARED(COLLATION_CHANGED, DATABASES, NOTE, WRONG, "database", 0,
-    "the database \"{*database}\"{more} was made with another version of the C library or of ICU, "
-    "so its indexes on text may miss rows",
+    "the database \"{*database}\"{more} was created with a different version of the C library or "
+    "ICU, so its indexes on text may miss rows",
     "run REINDEX DATABASE there, and then ALTER DATABASE ... REFRESH COLLATION VERSION")
 SHARED(PREPARED_TRANSACTION_OLD, DATABASES, NOTE, WARNING, "database", 0,
-    "the prepared transaction {*xid}{more} has been open for more than five minutes; it keeps its "
-    "locks, and holds back VACUUM",
-    "find its gid in pg_prepared_xacts, and end it with COMMIT PREPARED or ROLLBACK PREPARED, "
-    "whichever its transaction manager has decided")
+    "the prepared transaction {*xid}{more} has been open for more than five minutes; it holds its "
+    "locks, and keeps VACUUM from removing dead rows",
+    "find its gid in pg_prepared_xacts, and run COMMIT PREPARED or ROLLBACK PREPARED, whichever "
+    "its transaction manager decided")
 SHARED(TRANSACTION_IDLE, DATABASES, NOTE, WARNING, "database", 0,
     "the session with pid {*pid}{more} has been idle in a transaction for more than five minutes; "
-    "it keeps its locks, and holds back VACUUM",
-    "see pg_stat_activity, and end it with pg_terminate_backend() if it is forgotten")
+    "it holds its locks, and keeps VACUUM from removing dead rows",
+    "check pg_stat_activity, and terminate the session with pg_terminate_backend() if it is "
+    "abandoned")
 SHARED(DATABASE_CLOSED, DATABASES, NOTE, NOTE, "database", 0,
-    "the database \"{*database}\"{more} takes no connections of clients",
-    "if that is not meant, run ALTER DATABASE ... ALLOW_CONNECTIONS true CONNECTION LIMIT -1")
+    "the database \"{*database}\"{more} does not accept client connections",
+    "if that is not intended, run ALTER DATABASE ... ALLOW_CONNECTIONS true CONNECTION LIMIT -1")
 SHARED(DATABASE_READ_ONLY, DATABASES, NOTE, NOTE, "database", 0,
     "the database \"{*database}\"{more} has default_transaction_read_only, so its clients cannot "
     "write",
-    "if that is not meant, run ALTER DATABASE ... RESET default_transaction_read_only")
+    "if that is not intended, run ALTER DATABASE ... RESET default_transaction_read_only")
 SHARED(PASSWORD_EXPIRED, DATABASES, NOTE, NOTE, "database", 0,
     "the password of the role \"{*role}\"{more} has expired, so its clients cannot log in",
-    "run ALTER ROLE ... VALID UNTIL with a later time; if nobody needs it, give it NOLOGIN")
+    "run ALTER ROLE ... VALID UNTIL with a later time; if the role is unused, set it to NOLOGIN")
 
 TOPIC(MACHINE, "The machine")
 SHARED(SERVER_CERTIFICATE_EXPIRED, MACHINE, WARNING, WRONG, "certificate", SHUTS_OUT | RANKS_LAST | RISK,
     "the TLS certificate of its PostgreSQL has expired, so clients that verify it cannot connect",
-    "put a new one at ssl_cert_file, and run SELECT pg_reload_conf()")
+    "replace the file in ssl_cert_file, and run SELECT pg_reload_conf()")
 SHARED(DISK_UNWRITABLE, MACHINE, WARNING, WRONG, "disk", 0,
     "nothing can be written to {*setting}: {why};",
-    "look what the kernel says of the disk (`dmesg`), repair it, and restart the machine. Do it on "
-    "one node after the other, a replica first: a daemon that cannot write its log takes part in "
-    "no change of primary")
+    "check `dmesg` for disk errors, fix the disk, and reboot the machine. Do this one node at a "
+    "time, replicas first: a daemon that cannot write its log cannot take part in a change of "
+    "primary")
 SHARED(DISK_NEARLY_FULL, MACHINE, WARNING, WRONG, "disk space", RISK,
-    "the disk of {*setting} is more than 95 % full, and a full one stops this node{outlook}",
-    "make room there, or enlarge it; never delete files in pg_wal")
+    "the disk of {*setting} is more than 95 % full, and a full disk stops this node{outlook}",
+    "free disk space, or enlarge the disk; never delete files in pg_wal")
 SHARED(DISK_LOW, MACHINE, WARNING, WARNING, "disk space", 0,
-    "the disk of {*setting} is {percent} % full, and a full one stops this node{outlook}",
+    "the disk of {*setting} is {percent} % full, and a full disk stops this node{outlook}",
     "free disk space, or enlarge the disk; " CTL("check") " on a node lists the largest tables")
 SHARED(CERTIFICATE_UNREADABLE, MACHINE, NOTE, WRONG, "certificate", 0,
     "{*setting} cannot be read",
-    "let PostgreSQL's user read the file, and see that it is a certificate in PEM format")
+    "make the file readable by PostgreSQL's user, and check that it is a certificate in PEM format")
 SHARED(CERTIFICATE_EXPIRED, MACHINE, WARNING, WRONG, "certificate", 0,
-    "{*setting} has expired {days} days ago",
-    "put a new one in its place, and run `systemctl reload pgbaton`")
+    "{*setting} expired {days} days ago",
+    "replace the certificate, and run `systemctl reload pgbaton`")
 SHARED(CERTIFICATE_EXPIRES, MACHINE, NOTE, WARNING, "certificate", 0,
-    "{*setting} expires in {days} days", "put a new one in its place, and run `{reload}`")
+    "{*setting} expires in {days} days",
+    "replace the certificate, and run `{reload}`")
 SHARED(WATCHDOG_MISSING, MACHINE, NOTE, WARNING, "watchdog", 0,
     "the machine has no watchdog, so nothing resets it if PostgreSQL cannot be stopped in time",
     "`modprobe softdog`, and `echo softdog >/etc/modules-load.d/softdog.conf`; or set "
     "watchdog.mode: off")
 SHARED(WATCHDOG_REFUSED, MACHINE, NOTE, WARNING, "watchdog", 0,
-    "PostgreSQL's user may not write to watchdog.device",
+    "PostgreSQL's user cannot write to watchdog.device",
     "`chown postgres /dev/watchdog`, and for the next boot `echo 'KERNEL==\"watchdog\", "
     "OWNER=\"postgres\"' >/etc/udev/rules.d/61-watchdog.rules`; or set watchdog.mode: off")
 SHARED(CLOCK_NOT_KEPT, MACHINE, NOTE, WARNING, "time service", 0,
-    "nothing keeps the clock of this machine",
+    "the clock of this machine is not synchronized by a time service",
     "install the package chrony, or run `timedatectl set-ntp true`")
 
 TOPIC(LAYOUT, "The layout of the cluster")
 SHARED(FEW_VOTES, LAYOUT, NOTE, WARNING, "votes", 0,
     "the cluster has only {votes} of the 3 votes that a failover needs",
-    "add nodes until three have a vote; one of the three may be without PostgreSQL: "
+    "add nodes until there are three voters; one of them can be a witness without PostgreSQL: "
     "`witness: true`")
 SHARED(STRICT_MODE_IN_VAIN, LAYOUT, NOTE, WARNING, "synchronous", 0,
     "synchronous_mode_strict has no effect without synchronous_mode",
     CTL("edit-config -s synchronous_mode=quorum"))
 SHARED(SYNC_COUNT_LOW, LAYOUT, NOTE, WARNING, "synchronous", 0,
-    "if the primary and {count} of the replicas are lost in one moment, perhaps no other node "
-    "takes over by itself, because commits wait for only {count}",
+    "if the primary and {count} of the replicas fail at the same time, automatic failover may be "
+    "impossible, because commits wait for only {count}",
     CTL("edit-config -s synchronous_node_count={better}"))
 SHARED(SITE_MISSING, LAYOUT, NOTE, WARNING, "site", 0,
     "{*member} has no site although other members have one, so the forecast assumes that it "
-    "outlasts the loss of any site",
+    "survives the loss of any site",
     "set `site` in its settings, and run " CTL("reload"))
 SHARED(DAEMON_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
-    PRODUCT_NAME " differs: {versions};", "install the newest one on all nodes")
+    PRODUCT_NAME " versions differ: {versions};",
+    "install the newest one on all nodes")
 SHARED(C_LIBRARIES_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
-    "the C library differs: {versions}",
-    "PostgreSQL sorts text by its rules, and after a failover indexes on text may miss rows: bring "
-    "all nodes to the same release of the system, and run REINDEX as soon as the primary has it")
+    "C library versions differ: {versions}",
+    "PostgreSQL uses this library to sort text, so after a failover indexes on text may miss "
+    "rows; upgrade all nodes to the same operating system release, and run REINDEX as soon as the "
+    "primary has it")
 SHARED(POSTGRESQL_UPDATE_PENDING, LAYOUT, NOTE, WARNING, "PostgreSQL", 0,
-    "{major}.{running} runs here, and {major}.{installed} is installed",
-    "when it is installed on all nodes: " CTL("{restart_command}"))
+    "{major}.{running} is running here, but {major}.{installed} is installed",
+    "when it is installed on all nodes, run " CTL("{restart_command}"))
 SHARED(SERVER_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
-    "PostgreSQL differs: {versions};",
+    "PostgreSQL versions differ: {versions};",
     "install the newest one on all nodes, and then run " CTL("restart CLUSTER"))
 
 TOPIC(OUTLOOK, "In `check` and on the status page, without an effect on the verdict")
 ROW(OPERATION_UNFINISHED, OUTLOOK, WARNING, 0,
-    "the cluster is paused for the {*operation} on {node}, which runs or was cut off;",
-    "run the same " CTL("{operation}") " there again, which shows it or goes on, or go back with "
-    CTL("{way_back}"))
+    "the cluster is paused for the {*operation} on {node}, which is still running or was "
+    "interrupted;",
+    "run the same " CTL("{operation}") " there again to watch or continue it, or roll it back "
+    "with " CTL("{way_back}"))
 ROW(CLUSTER_PAUSED, OUTLOOK, WARNING, 0,
     "the cluster is paused, so there is no failover", CTL("resume"))
 ROW(FAILOVER_IMPOSSIBLE, OUTLOOK, WARNING, 0, "{why_no_node_takes_over}", "{advice}")
@@ -120,102 +127,110 @@ ROW(SITE_AT_RISK, OUTLOOK, WARNING, 0, "{what_the_loss_of_a_site_would_do}", "{a
 ROW(LOSS_UNACKNOWLEDGED, OUTLOOK, WARNING, 0, "{what_a_failover_has_lost}",
     "see " CTL("lost") ", and then run " CTL("lost --acknowledge"))
 ROW(MEMBER_NOT_READY, OUTLOOK, WARNING, 0,
-    "{role}, {state}", "ask again later; " CTL("list -w 2") " shows how it goes on")
+    "{role}, {state}",
+    "check again later; " CTL("list -w 2") " shows the progress")
 ROW(RESTART_PENDING, OUTLOOK, WARNING, 0,
-    "new settings wait for a restart of PostgreSQL", "{first}" CTL("restart {scope} {name}"))
+    "new settings require a restart of PostgreSQL",
+    "{first}" CTL("restart {scope} {name}"))
 
 TOPIC(CHECK_CLUSTER, "Only in `check`: what the nodes answer")
 ROW(NO_NODE_ANSWERS, CHECK_CLUSTER, WRONG, OUTAGE, "{why}", "{advice}")
 ROW(SCOPE_DIFFERS, CHECK_CLUSTER, WRONG, OUTAGE, "{why}", "correct `scope` in the settings")
 ROW(PRIMARY_IMPAIRED, CHECK_CLUSTER, WRONG, OUTAGE,
-    "{what_it_does_not_do}", "the line about this member says why")
+    "{what_it_does_not_do}",
+    "see the line about this member for the reason")
 ROW(HEALTH_CHECKS_FIND_NONE, CHECK_CLUSTER, WRONG, OUTAGE,
-    "would send writes nowhere: no node answers 200 to OPTIONS /primary",
-    "see the other lines; during a failover, ask again in a few seconds")
+    "has no node to send writes to: no node answers 200 to OPTIONS /primary",
+    "see the other lines; during a failover, check again in a few seconds")
 ROW(HEALTH_CHECKS_FIND_TWO, CHECK_CLUSTER, WRONG, OUTAGE,
     "more than one node answered as the primary, so clients may write to each: {nodes}",
     "stop the daemon of the node that the others do not list as Leader, and keep its data "
     "directory until you have saved what was written there")
 ROW(NAME_SHARED, CHECK_CLUSTER, WRONG, 0,
     "{address} and {other_address} have the same name",
-    "give one of them its own `name` in its settings, and run `systemctl restart pgbaton` there")
+    "set a unique `name` in the settings of one of them, and run `systemctl restart pgbaton` there")
 ROW(NOT_A_MEMBER, CHECK_CLUSTER, WRONG, 0,
-    "its daemon runs, but the cluster does not have it as a member",
+    "its daemon is running, but it is not a member of the cluster",
     "see the lines about the network, and `journalctl -u pgbaton` there")
 ROW(MEMBER_REMOVED, CHECK_CLUSTER, WRONG, 0,
-    "its daemon runs, but it was removed from the cluster",
+    "its daemon is running, but it was removed from the cluster",
     "stop it; to let it join again, empty its raft.data_dir and start it")
 ROW(MEMBER_UNHEARD, CHECK_CLUSTER, WRONG, 0,
-    "the other nodes do not hear it",
-    "run `systemctl start pgbaton` there; if it is gone for good: " CTL("member remove {name}"))
+    "the other nodes cannot reach it",
+    "run `systemctl start pgbaton` there; if it is permanently gone, run "
+    CTL("member remove {name}"))
 ROW(API_UNREACHABLE, CHECK_CLUSTER, WRONG, 0,
     "{why}",
-    "let this machine reach the port of its restapi.connect_address, which HAProxy needs too")
+    "make the port in its restapi.connect_address reachable from this machine; HAProxy needs that "
+    "port too")
 ROW(PEER_UNCONNECTED, CHECK_CLUSTER, WRONG, 0,
     "has no connection to {*address}: {why}",
-    "both nodes need the same scope and raft.password, valid certificates, and a way through the "
-    "firewalls; if the connection is refused, look at raft.bind_addr there, and see that "
-    "/etc/hosts there does not give this name as 127.0.1.1")
+    "both nodes need the same scope and raft.password, valid certificates, and open firewall "
+    "ports; if the connection is refused, check raft.bind_addr there, and make sure that "
+    "/etc/hosts there does not map this name to 127.0.1.1")
 ROW(MEMBERS_MISSING, CHECK_CLUSTER, WARNING, 0,
-    "the settings name {nodes} nodes, and the cluster has {members} members",
-    "if a node is yet to join, start its daemon; if one was removed for good, run "
+    "the settings list {nodes} nodes, but the cluster has {members} members",
+    "if a node has not joined yet, start its daemon; if one was permanently removed, run "
     CTL("settings set raft.partner_addrs='{other_members}'") " here")
 ROW(PARTNERS_UNLISTED, CHECK_CLUSTER, WARNING, 0,
-    "the settings name no partners, so this node would begin a second cluster if it lost its disk",
+    "the settings list no partners, so this node would start a second cluster if it lost its disk",
     "run " CTL("settings set raft.partner_addrs='{other_members}'") " here")
 ROW(VOTES_GIVEN_UP, CHECK_CLUSTER, WARNING, 0,
     "the cluster has only {votes} of the 3 votes that a failover needs",
     "start the daemons that are stopped, and they get their votes back")
 ROW(VOTERS_SILENT, CHECK_CLUSTER, WARNING, 0,
-    "{votes} nodes have a vote, but only {answers} of them answer, and the cluster needs "
+    "the cluster has {votes} voters, but only {answers} of them respond, and a majority is "
     "{majority}", "")
 ROW(FAILOVER_AT_RISK, CHECK_CLUSTER, WARNING, 0, "{what_a_failover_would_cost}", "{advice}")
 ROW(REPLAY_LONG, CHECK_CLUSTER, WARNING, 0, "{how_long_a_promotion_would_replay}", "{advice}")
 ROW(RAFT_DISK_SLOW, CHECK_CLUSTER, WARNING, 0,
     "a write to the disk of raft.data_dir takes {ms} ms",
-    "give raft.data_dir a quicker disk, or one with less load")
+    "move raft.data_dir to a faster or less busy disk")
 ROW(ARCHIVE_CAN_STOP_DATABASE, CHECK_CLUSTER, NOTE, 0,
-    "if the archive fails for long, WAL fills the disks and the database stops",
-    "to have a gap in the archive instead, run " CTL("edit-config -s auto_backup.allow_gap=true"))
+    "if archiving fails for a long time, WAL fills the disks and the database stops",
+    "to allow a gap in the archive instead, run " CTL("edit-config -s auto_backup.allow_gap=true"))
 ROW(CLOCKS_DIFFER, CHECK_CLUSTER, WARNING, 0,
-    "that of {node} is {seconds} s ahead of that of {other_node}",
-    "let a time service keep them: install the package chrony")
+    "the clock of {node} is {seconds} s ahead of the clock of {other_node}",
+    "synchronize them with a time service: install the package chrony")
 ROW(STORED_SETTING_INVALID, CHECK_CLUSTER, WARNING, 0,
     "{why}", "correct it with " CTL("edit-config"))
 ROW(SUSPENSION_IMPOSSIBLE, CHECK_CLUSTER, WARNING, 0,
-    "PostgreSQL has no cgroup: if this node is the primary and has no majority for one ttl, "
-    "PostgreSQL is stopped and all sessions end, because it cannot be suspended (frozen) to wait "
-    "for the majority",
-    "it needs Linux 5.14 or newer with cgroup v2, and a service with `Delegate=yes`, as the "
-    "shipped one has. If the machine has all that, restart the service, which restarts PostgreSQL "
-    "too. If it cannot have that, set retry_timeout: 0, which turns suspension and this warning "
-    "off, and a ttl that is longer than the network outages that the primary should survive")
+    "PostgreSQL has no cgroup, so it cannot be suspended (frozen) to wait for a majority: if this "
+    "node is the primary and has no majority for one ttl, PostgreSQL is stopped and all sessions "
+    "are terminated",
+    "suspension requires Linux 5.14 or newer with cgroup v2, and a service with `Delegate=yes`, "
+    "like the packaged one. If the machine meets these requirements, restart the service, which "
+    "also restarts PostgreSQL. If it cannot, set retry_timeout: 0 to disable suspension and this "
+    "warning, and set a ttl longer than the network outages that the primary should survive")
 ROW(FINDINGS_LEFT_OUT, CHECK_CLUSTER, NOTE, 0,
-    "the daemons have no room to tell {count} more findings, which are not worse than these",
-    "look again after a repair")
+    "{count} more findings did not fit in the daemons' reports; none is more severe than those "
+    "shown",
+    "fix these, and check again")
 ROW(SUSPENSION_NEEDS_RESTART, CHECK_CLUSTER, NOTE, 0,
-    "not in effect until PostgreSQL is restarted, which is not urgent. Until then, if this node is "
-    "the primary and has no majority for one ttl, PostgreSQL is stopped and all sessions end", "")
+    "not in effect until PostgreSQL is restarted, which is not urgent. Until then, if this node "
+    "is the primary and has no majority for one ttl, PostgreSQL is stopped and all sessions are "
+    "terminated", "")
 ROW(TICKLE_MISSING, CHECK_CLUSTER, NOTE, 0,
-    "{why}, so if the primary loses its power or its link, sessions that wait for an answer may "
-    "hang until the client's keepalive ends them, by default after two hours", "")
+    "{why}, so if the primary loses power or its network link, sessions that are waiting for a "
+    "response may hang until the client's keepalive times out, by default after two hours", "")
 ROW(LOGINS_NOT_HELD, CHECK_CLUSTER, NOTE, 0,
-    "{why}. So when this node hands over or restarts, logins at the floating address are refused "
-    "or wait longer", "")
+    "{why}. So when this node hands over or restarts, logins at the VIP are refused or wait longer",
+    "")
 ROW(LOGIN_HOLD_OFF, CHECK_CLUSTER, NOTE, 0,
-    "logins at the floating address are refused while the primary changes, because "
-    "vip_hold_logins is off on {members}",
-    "run `pgbatonctl settings set vip_hold_logins=true` there, and they wait for the next primary")
+    "logins at the VIP are refused while the primary changes, because vip_hold_logins is off on "
+    "{members}",
+    "run `pgbatonctl settings set vip_hold_logins=true` there to make logins wait for the next "
+    "primary")
 
 TOPIC(CHECK_HERE, "Only in `check`: the machine on which it runs")
 ROW(SETTING_INVALID, CHECK_HERE, WRONG, 0, "{what_is_wrong_in_the_settings}", "")
 ROW(SETTING_DOUBTFUL, CHECK_HERE, WARNING, 0, "{what_should_change_in_the_settings}", "")
 ROW(NAME_IN_USE, CHECK_HERE, WRONG, 0,
-    "{other_address} has this name already, and this node is {address}",
-    "give this node its own `name` in its settings")
+    "{other_address} already uses this name, and this node is {address}",
+    "set a unique `name` in this node's settings")
 ROW(ADDRESS_LOOPBACK, CHECK_HERE, WRONG, 0,
-    "{*setting}: \"{host}\" means this machine alone, and the other nodes cannot reach it",
-    "give its address in the network, or correct /etc/hosts; this machine has {addresses}")
+    "{*setting}: \"{host}\" is a loopback address, which the other nodes cannot reach",
+    "specify this machine's network address, or correct /etc/hosts; this machine has {addresses}")
 ROW(ADDRESS_FOREIGN, CHECK_HERE, WRONG, 0,
     "{*setting}: {host} is not an address of this machine, so the settings may be those of another "
     "node",
@@ -238,102 +253,110 @@ ROW(PARTNER_MAY_HAVE_MOVED, CHECK_HERE, WRONG, 0,
     "if that node has a new address too, keep raft.partner_addrs and follow \"New addresses\" in "
     "docs/membership.md. Otherwise start that machine, or open this port in the firewalls")
 ROW(HOST_UNKNOWN, CHECK_HERE, WRONG, 0,
-    "{*setting}: this machine does not know the name \"{host}\"",
-    "give an address, or add the name to /etc/hosts on all nodes")
+    "{*setting}: this machine cannot resolve the host name \"{host}\"",
+    "specify an IP address, or add the name to /etc/hosts on all nodes")
 ROW(PORT_TAKEN, CHECK_HERE, WRONG, 0,
-    "another program listens at {port}, the port of {*setting}",
-    "`ss -ltnp 'sport = :{port}'` shows which; stop it{how}, or give another port")
+    "another program is listening on {port}, the port of {*setting}",
+    "`ss -ltnp 'sport = :{port}'` shows which; stop it{how}, or specify another port")
 ROW(PARTNER_UNREACHABLE, CHECK_HERE, WRONG, 0,
     "{*address} cannot be reached: {why}",
-    "correct raft.partner_addrs, start the machine, or let this port through the firewalls, in "
-    "both directions")
+    "correct raft.partner_addrs, start the machine, or open this port in the firewalls, in both "
+    "directions")
 ROW(FIREWALL_CLOSED, CHECK_HERE, NOTE, 0,
     "the firewall of this machine, {firewall}, may block {ports} for the node at {*address}",
-    "to let only that node in, run `{commands}`")
+    "to allow only that node, run `{commands}`")
 ROW(DIRECTORY_IN_MEMORY, CHECK_HERE, WRONG, 0,
-    "{*setting}: {path} is in memory, and a reboot would empty it", "give a directory on a disk")
+    "{*setting}: {path} is in memory, and a reboot would empty it",
+    "specify a directory on a disk")
 ROW(DIRECTORY_UNWRITABLE, CHECK_HERE, WRONG, 0,
     "{*setting}: this user cannot write to {path}",
-    "run this command as the daemon's user, `sudo -u postgres`; if it is, "
-    "`chown -R postgres: {path}`")
+    "run this command as the daemon's user (`sudo -u postgres`); if you already did, run `chown "
+    "-R postgres: {path}`")
 ROW(DIRECTORY_MISSING, CHECK_HERE, WRONG, 0,
     "{*setting}: this user cannot write to {path}",
     "`install -d -o postgres -g postgres -m 700 {path}`")
 ROW(DIRECTORY_NOT_EMPTY, CHECK_HERE, WRONG, 0,
     "postgresql.data_dir: {path} has files, but no database",
-    "give an empty directory, or one that does not exist yet")
+    "specify an empty directory, or one that does not exist yet")
 ROW(DIRECTORY_HAS_DATABASE, CHECK_HERE, WARNING, 0,
-    "postgresql.data_dir: {path} has a database that is not of this cluster",
-    "that is right if pgbaton is to manage an existing primary and its replicas; otherwise only "
-    "one node may bring data into a new cluster, so on all others give a directory that does not "
-    "exist yet. Data with another system identifier than the cluster's are not replaced "
+    "postgresql.data_dir: {path} contains a database that does not belong to this cluster",
+    "this is expected if pgbaton is to manage an existing primary and its replicas; otherwise "
+    "only one node may bring data into a new cluster, so on all others specify a directory that "
+    "does not exist yet. Data whose system identifier differs from the cluster's is not replaced "
     "automatically")
 ROW(POSTGRESQL_MISSING, CHECK_HERE, WRONG, 0,
     "there is no program \"{*program}\"{in}{directory}",
     "install PostgreSQL, the same version on all nodes, or correct postgresql.bin_dir")
 ROW(POSTGRESQL_INCOMPLETE, CHECK_HERE, NOTE, 0,
-    "PostgreSQL runs, but a failover or a rewind may need the program \"{*program}\", which is not here",
+    "PostgreSQL is running, but a failover or a rewind may need the program \"{*program}\", which "
+    "is missing",
     "{how_to_install}")
 ROW(POSTGRESQL_BROKEN, CHECK_HERE, WRONG, 0,
-    "{directory}/postgres does not run", "`{directory}/postgres --version` says why")
+    "{directory}/postgres cannot be run",
+    "`{directory}/postgres --version` shows why")
 ROW(POSTGRESQL_TOO_OLD, CHECK_HERE, WRONG, 0,
     "{version} is too old", "install PostgreSQL {major} or later")
 ROW(POSTGRESQL_OF_OTHER_MAJOR, CHECK_HERE, WRONG, 0,
-    "the database is of version {major}, and {directory} is {version}",
-    "set postgresql.bin_dir to the programs of version {major}")
+    "the data directory is version {major}, but {directory} is {version}",
+    "set postgresql.bin_dir to the binaries of version {major}")
 ROW(PACKAGE_REMOVABLE, CHECK_HERE, NOTE, 0,
-    "the package {*package} runs here, and `apt autoremove` takes it as soon as no other package "
-    "depends on it",
+    "the package {*package} is in use here, but `apt autoremove` removes it as soon as no other "
+    "package depends on it",
     "run `apt-mark manual {package}`")
 ROW(FIRST_START_WOULD_FAIL, CHECK_HERE, WRONG, 0,
     "PostgreSQL would not start: {why}",
     "correct postgresql.parameters, or bootstrap.dcs.postgresql.parameters")
 ROW(SERVER_UNREACHABLE, CHECK_HERE, WRONG, 0,
     "{why}",
-    "let this node reach the port of postgresql.connect_address there, and see that "
-    "postgresql.listen is not only for that machine")
+    "make the port in its postgresql.connect_address reachable from this node, and check that its "
+    "postgresql.listen is not limited to localhost")
 ROW(REPLICATION_ROLE_REFUSED, CHECK_HERE, WRONG, 0,
-    "refuses \"{*role}\" from this node, which needs it to follow that one: {why}", "{advice}")
+    "refuses logins as \"{*role}\" from this node, which needs them for replication: {why}",
+    "{advice}")
 ROW(REWIND_ROLE_REFUSED, CHECK_HERE, WARNING, 0,
-    "refuses \"{*role}\" from this node, which needs it for pg_rewind: {why}", "{advice}")
+    "refuses logins as \"{*role}\" from this node, which needs them for pg_rewind: {why}",
+    "{advice}")
 ROW(SERVER_SLOW, CHECK_HERE, WARNING, 0,
-    "takes \"{*role}\" from this node only after {ms} ms, and the daemon gives up a login after 3 s, "
-    "so while this lasts it cannot rewind or clone from there",
-    "look at the load of both machines, and at what pg_hba asks there, such as LDAP")
+    "a login as \"{*role}\" from this node takes {ms} ms, and the daemon's logins time out after "
+    "3 s, so while this persists it cannot rewind or clone from there",
+    "check the load of both machines, and the services that pg_hba uses there, such as LDAP")
 ROW(SERVICE_DISABLED, CHECK_HERE, WARNING, 0,
-    "the daemon does not start with this machine", "`systemctl enable pgbaton`")
+    "the daemon does not start at boot",
+    "`systemctl enable pgbaton`")
 /* With --now it would stop a PostgreSQL that the daemon has taken over from that service. */
 ROW(POSTGRESQL_SERVICE_ENABLED, CHECK_HERE, WARNING, 0,
-    "PostgreSQL's own service starts with this machine, too, and may take its port",
+    "PostgreSQL's own service also starts at boot, and may take the port",
     "`systemctl disable {service}`")
 ROW(SAMENET_MOVED, CHECK_HERE, NOTE, 0,
     "samenet in pg_hba means the networks of these nodes, so it does not admit clients in the "
     "network of {other_cluster}",
-    "to let them in, run " CTL("admit NET") " on a node, with their network as NET")
+    "to allow them, run " CTL("admit NET") " on a node, with their network as NET")
 ROW(HAPROXY_LACKS_NODE, CHECK_HERE, WRONG, 0,
-    "its settings here do not name this node, so nobody would find it as the primary",
+    "its configuration here does not list this node, so clients could not reach this node as the "
+    "primary",
     "add {host}:{port} to the servers in haproxy.cfg, and run `systemctl reload haproxy`")
 ROW(HAPROXY_ASKS_NO_ROLE, CHECK_HERE, WARNING, 0,
-    "its settings here ask no node whether it is the primary, so writes go to replicas, too",
+    "its configuration here does not check which node is the primary, so writes also go to "
+    "replicas",
     "add `option httpchk OPTIONS /primary`, and `check port 8008` to each server")
 ROW(RESTORE_WOULD_REFUSE, CHECK_HERE, NOTE, 0,
-    CTL("restore") " of the whole cluster would refuse on this node: {reason_and_remedy}", "")
+    CTL("restore") " of the whole cluster would be refused on this node: {reason_and_remedy}", "")
 ROW(BACKUP_NOT_ENCRYPTED, CHECK_HERE, WARNING, 0,
     "backups are not encrypted, because pgbackrest.conf has repo1-cipher-pass without "
     "repo1-cipher-type",
     "a stanza cannot change its cipher, so on each node put repo1-cipher-type=aes-256-cbc into a "
     "section [NEW] of that file, and run " CTL("backup enable --stanza NEW"))
 ROW(POOLER_CLIENTS_WAIT, CHECK_HERE, WRONG, 0,
-    "at {*host}: a client has waited for {seconds} s, so it is paused, a pool is full, or it does "
-    "not reach the primary",
-    "if a primary serves, see SHOW POOLS on its admin console; RESUME ends a pause")
+    "at {*host}: a client has been waiting for {seconds} s, so PgBouncer is paused, has a full "
+    "pool, or cannot reach the primary",
+    "if the primary is up, run SHOW POOLS on PgBouncer's admin console; RESUME ends a pause")
 ROW(POOLER_CONSOLE_CLOSED, CHECK_HERE, WARNING, 0,
     "at {*host}: the daemon cannot pause it before a planned change: {why}",
-    "`systemctl start pgbouncer`; or correct the section pgbouncer of the settings, and "
+    "`systemctl start pgbouncer`; or correct the pgbouncer section of the settings, and "
     "admin_users in pgbouncer.ini")
 ROW(POOLER_IN_SESSION_MODE, CHECK_HERE, WARNING, 0,
     "at {*host}: with pool_mode = session, clients see an error when the primary changes",
-    "if your clients keep nothing in their sessions, set pool_mode = transaction; otherwise set "
+    "if your clients do not rely on session state, set pool_mode = transaction; otherwise set "
     "pgbouncer.pause_timeout to 0")
 ROW(POOLER_KEEPALIVES_SLOW, CHECK_HERE, WARNING, 0,
     "at {*host}: without short TCP keepalives, connections to a lost primary keep its pool full "
@@ -351,35 +374,37 @@ ROW(POOLER_USER_TIMEOUT, CHECK_HERE, NOTE, 0,
     ".conf, and run `sysctl --system`")
 ROW(POOLER_LOGIN_FAILS, CHECK_HERE, WRONG, 0,
     "at {*host}: a login through it does not reach the primary: {why}",
-    "if a primary serves, see `journalctl -u pgbouncer`; " CTL("pgbouncer enable")
-    " writes its settings anew")
+    "if the primary is up, see `journalctl -u pgbouncer`; " CTL("pgbouncer enable") " rewrites "
+    "PgBouncer's configuration")
 ROW(POOLER_PORT_CLOSED, CHECK_HERE, WARNING, 0,
-    "at {*host}: it has closed its port, so that clients take another node, because {why}",
-    "the port opens by itself when PgBouncer reaches the leader, and the daemon of this node tells "
-    "it the way. On a node that has left the cluster, run " CTL("pgbouncer disable"))
+    "at {*host}: it closed its port to send clients to another node, because {why}",
+    "the port reopens automatically when PgBouncer reaches the leader, whose address it gets from "
+    "this node's daemon. On a node that has left the cluster, run " CTL("pgbouncer disable"))
 ROW(POOLER_UNWATCHED, CHECK_HERE, NOTE, 0,
-    "at {*host}: no watcher runs beside it, so its port stays as it is. While this node's daemon "
-    "is down, a change of primary leaves its clients with a read-only server",
-    CTL("pgbouncer enable") " starts the watcher, and ends no session")
+    "at {*host}: its watcher is not running, so its port is not closed or reopened automatically. "
+    "While this node's daemon is down, a change of primary leaves its clients with a read-only "
+    "server",
+    CTL("pgbouncer enable") " starts the watcher without disconnecting any session")
 ROW(POOLER_BY_HAND, CHECK_HERE, NOTE, 0,
-    "at {*host}: it was set up by hand, so nothing closes its port. While this node's daemon is "
-    "down, a change of primary leaves its clients with a read-only server",
+    "at {*host}: it was set up manually, so its port is not closed automatically. While this "
+    "node's daemon is down, a change of primary leaves its clients with a read-only server",
     "stop PgBouncer whenever the daemon stays down, or let " CTL("pgbouncer enable") " set it up")
 ROW(POOLER_LACKS_TLS, CHECK_HERE, WRONG, 0,
-    "at {*host}: it has server_tls_sslmode = disable, but pg_hba lets clients in only with TLS",
-    "put the lines for TLS of docs/certificates.md into pgbouncer.ini, and reload it")
+    "at {*host}: it has server_tls_sslmode = disable, but pg_hba requires TLS for clients",
+    "add the TLS settings from docs/certificates.md to pgbouncer.ini, and reload PgBouncer")
 ROW(POOLER_MIXES_STATEMENTS, CHECK_HERE, NOTE, 0,
     "at {*host}: it does not track prepared statements, so with the defaults of JDBC, psycopg 3 "
     "and other drivers a client can run another client's statement",
     "use PgBouncer 1.21 or later with max_prepared_statements, or turn prepared statements off in "
     "each driver")
 ROW(POOLER_POOLS_TOO_LARGE, CHECK_HERE, NOTE, 0,
-    "at {*host}: pools like these on all nodes can take {count} connections, and max_connections "
-    "is {most}",
+    "at {*host}: with these pool sizes on all nodes, it can open {count} connections in total, "
+    "but max_connections is {most}",
     "lower max_db_connections in PgBouncer, or raise max_connections")
 ROW(POOLER_NOT_FREED, CHECK_HERE, NOTE, 0,
-    "at {*host}: if the primary's machine is lost, its pool stays full until the kernel gives that "
-    "node up", "{advice}")
+    "at {*host}: if the primary's machine is lost, its pool stays full until the kernel times out "
+    "the connections to that node",
+    "{advice}")
 ROW(POOLER_LOGIN_RETRY_LONG, CHECK_HERE, NOTE, 0,
     "at {*host}: after a crash of PostgreSQL it may refuse clients for {seconds} s",
     "server_login_retry = 0.1 shortens that")

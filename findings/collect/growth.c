@@ -84,8 +84,8 @@ static const struct {
     [SIZE_TEMPORARY] = {"temporary files are growing", "temporary files have grown"},
     [SIZE_LOGS] = {"PostgreSQL's log files are growing", "PostgreSQL's log files have grown"},
     [SIZE_WAL] = {"WAL is growing", "WAL has grown"},
-    [SIZE_QUEUE] = {"WAL is waiting for the archive", "WAL has piled up for the archive"},
-    [SIZE_SLOT] = {"a replication slot is keeping WAL", "a replication slot has kept WAL"},
+    [SIZE_QUEUE] = {"WAL is waiting to be archived", "unarchived WAL has accumulated"},
+    [SIZE_SLOT] = {"a replication slot is retaining WAL", "a replication slot has retained WAL"},
     [CAUSE_OUTSIDE] = {"files outside the database, such as logs, are growing",
                        "files outside the database, such as logs, have grown"},
   /* clang-format on */
@@ -221,7 +221,7 @@ static void describe(
         add_past_cause(growth, machine, disk, sizes, "but", &out);
         return;
     }
-    text_add(&out, "at the current rate it is full in ");
+    text_add(&out, "at the current rate it will be full in ");
     add_time(least_s, &out);
     cause = find_cause(&fastest->older_sized, machine, disk, sizes);
     if (cause != CAUSE_UNKNOWN) {
