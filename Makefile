@@ -185,7 +185,7 @@ rpm:
 	@$(if $(shell packages/layout.sh installer 2>/dev/null),$(call install_packages,build rpm site))
 	@rpm/build.sh
 
-# Install a release build below DESTDIR and PREFIX.
+# Install a release build under DESTDIR and PREFIX.
 install: TO = $(DESTDIR)$(PREFIX)
 install: DOC = $(TO)/share/doc/pgbaton
 install: MAN = $(TO)/share/man
@@ -235,43 +235,43 @@ help:
 		/^[a-z][a-z0-9-]*:/ && text { sub(/:.*/, "", $$1); printf "  %-15s %s\n", $$1, text } \
 		{ text = "" }' Makefile $(wildcard tests/scenarios.mk)
 
-## Tests of parts
+## Unit and integration tests
 
 # The limits of unit and io, and those in tests/run-check.sh, are seconds without progress: see
 # tests/limit.py. A busy machine must not fail a test.
 
-# Tests of single files, without I/O.
+# Test single files, without I/O.
 unit: $(UNIT)
 	@JOBS=$(CORES) tests/run-tests.sh 900 $(UNIT)
 
 # These stories take longest, so they begin first.
 LONGEST_IO := $(OUT)/tests/io/test_pgctl_local_%
 
-# Tests of the adapters, each against the real library. Mostly they wait.
+# Test each adapter against its real library.
 io: $(IO) $(PROGRAMS)
 	@PGBATON_BUILD=$(abspath $(OUT)) JOBS=$(CORES) tests/run-tests.sh 1200 \
 		$(filter $(LONGEST_IO),$(IO)) $(filter-out $(LONGEST_IO),$(IO))
 
-# One unit or io test, or one case of it: make one TEST=test_base_text CASE='test_builder_*'
+# Run one unit or io test, or one case: make one TEST=test_base_text CASE='test_builder_*'
 one: $(filter %/$(TEST),$(UNIT) $(IO)) $(if $(filter %/$(TEST),$(IO)),$(PROGRAMS))
 	@[ -n "$<" ] || { echo 'TEST names a file of tests/unit or tests/io, without .c' >&2; exit 2; }
 	@PGBATON_BUILD=$(abspath $(OUT)) tests/run-one.sh $< '$(CASE)'
 
-# PostgreSQL judges the readers of its files: make readers PG=/usr/lib/postgresql/17 PGFILES_COUNT=5000
+# Compare our file readers with PostgreSQL's: make readers PG=/usr/lib/postgresql/17 PGFILES_COUNT=5000
 readers: $(patsubst tests/io/%.c,$(OUT)/readers/%,$(wildcard tests/io/test_pgfiles_*.c))
 	@JOBS=$(CORES) tests/run-tests.sh 1200 $^
 
-# What check leaves out.
+# Run the part of check-all that check omits.
 check-rest: deps
 	@tests/as-root.sh tests/run-check.sh check-rest
 
 ## Simulation, models and fuzzing
 
-# The simulator: make sim SEED=1 SEEDS=200, and what it never came to; SEEDS=1 replays one seed.
+# Run the simulator and report its coverage: make sim SEED=1 SEEDS=200. SEEDS=1 replays one seed.
 sim: $(SIM)
 	@$(SIM) --seed=$(SEED) --seeds=$(SEEDS) $(if $(filter-out 1,$(SEEDS)),--coverage)
 
-# Simulated years of backups, one for each seed: make years SEED=1 YEARS=100
+# Run the backup simulator, one year per seed: make years SEED=1 YEARS=100
 years: $(YEARS_SIM)
 	@$(YEARS_SIM) --seed=$(SEED) --years=$(YEARS)
 
@@ -279,7 +279,7 @@ years: $(YEARS_SIM)
 CAMPAIGN       := build/campaign/pgbaton-sim
 CAMPAIGN_FLAGS := -O3 -march=native -flto=auto -fno-stack-protector -fomit-frame-pointer -g0 -w -D_exit=exit
 
-# Many seeds, with a simulator that gcc optimizes by a profile: make campaign SEED=1 SEEDS=200000
+# Run many seeds with a profile-optimized simulator: make campaign SEED=1 SEEDS=200000
 campaign:
 	@rm -rf build/campaign
 	@$(MAKE) --no-print-directory OUT=build/campaign CFLAGS="$(CAMPAIGN_FLAGS) -fprofile-generate \
@@ -288,17 +288,17 @@ campaign:
 	@find build/campaign -type f ! -name '*.gcda' -delete
 	@$(MAKE) --no-print-directory OUT=build/campaign CFLAGS="$(CAMPAIGN_FLAGS) -fprofile-use" sim
 
-# The rules of the protocol as a model. BROKEN=1: without each rule, V=1: how it shows; BACK=1: after faults.
+# Model-check the protocol. BROKEN=1 removes each rule in turn, V=1 prints traces, BACK=1 checks recovery.
 model: MODEL_RUNS := $(if $(BACK),$(if $(BROKEN),stuck,back),$(if $(BROKEN),broken,holds))
 model: $(if $(BACK),$(OUT)/model-back,$(OUT)/model $(OUT)/model-votes)
 	@tests/model/run.sh $< $(MODEL_RUNS) $(MODEL_STATES)
 
-# Planted bugs, each of which the simulator or a unit test must notice; takes long.
+# Check that the tests catch each deliberate bug (slow).
 mutants: SEEDS := 400
 mutants:
 	@$(PYTHON) tests/mutants.py --seeds=$(SEEDS)
 
-# Change inputs of the parsers at random, SECONDS for each: make fuzz SECONDS=3600 TARGETS="http wire"
+# Fuzz each parser for SECONDS: make fuzz SECONDS=3600 TARGETS="http wire"
 fuzz:
 	@$(MAKE) --no-print-directory CC=clang MODE=fuzz OUT=build/fuzz build-fuzz
 	@tests/fuzz/run.sh $(SECONDS) build/fuzz $(TARGETS)
@@ -307,7 +307,7 @@ build-fuzz: $(FUZZ_SRC:%.c=$(OUT)/%)
 
 ## Formatting and linters
 
-# Format all C files in place. It refuses a clang-format that would format them differently.
+# Format all C files in place. Requires the supported version of clang-format.
 fmt:
 	@$(PYTHON) -B tests/lint/tool_versions.py \
 		--require='No file was changed. Name that version with CLANG_FORMAT=PROGRAM.' clang-format $(CLANG_FORMAT)
@@ -318,46 +318,46 @@ fmt-check:
 	@why=$$($(PYTHON) -B tests/lint/tool_versions.py clang-format $(CLANG_FORMAT)) && \
 	if [ -n "$$why" ]; then echo "skipped: $$why"; else $(CLANG_FORMAT) --dry-run -Werror $(FORMATTED); fi
 
-# The linters, on the files that the revision be2ee98 does not have; fewer: make lint CHANGED=20, or FILES="a.c b.py"
+# Lint the files added after revision be2ee98, or a subset: make lint CHANGED=20, or FILES="a.c b.py"
 lint: $(FLAGS)
 	@$(PYTHON) -B tests/lint/linters.py --since=be2ee98 --clang-tidy=$(CLANG_TIDY) \
 		--cflags='-D_GNU_SOURCE $(PKG_CFLAGS)' --jobs=$(CORES) $(CHANGED:%=--changed=%) $(FILES)
 
-# clang-tidy over the sources, with .clang-tidy.
+# Run clang-tidy on all sources.
 tidy: $(FLAGS)
 	@command -v $(CLANG_TIDY) >/dev/null || { echo 'run "make deps"' >&2; exit 1; }
 	@printf '%s\n' $(SRC) | xargs -P $(CORES) -n 4 sh -c '$(CLANG_TIDY) --quiet "$$@" -- \
 		-std=$(C_STANDARD) -D_GNU_SOURCE -I. $(PKG_CFLAGS) 2>/dev/null' tidy
 
-# Fail if a file includes what its folder or its suffix does not allow.
+# Fail if a file has an include that its directory or suffix does not allow.
 includes:
 	@tests/lint/includes.sh
 
-# Fail if an object of a pure file calls out of the pure files.
+# Fail if pure code calls impure code.
 purity: $(PURE:%.c=$(OUT)/%.o)
 	@tests/lint/purity.sh $^
 
-# Fail for a circle of calls that crosses folders, and for a call that goes up in pgctl/local/.
+# Fail on circular calls between directories, or an upward call in pgctl/local/.
 layers: $(SRC:%.c=$(OUT)/%.o)
 	@$(PYTHON) tests/lint/layers.py $(OUT) $(SRC)
 
-# Fail for a setting that should have an effect and that no code reads.
+# Fail if no code reads a setting that should have an effect.
 keys: $(SRC:%.c=$(OUT)/%.o)
 	@$(PYTHON) tests/lint/keys.py $(OUT) $(SRC) -- $(CC) -std=$(C_STANDARD) -D_GNU_SOURCE $(PKG_CFLAGS)
 
 ## Documentation and measurements
 
-# Write conf/pgbaton.yaml and the pages of docs/reference anew, from the keys and the programs.
+# Regenerate conf/pgbaton.yaml and docs/reference.
 docs: $(OUT)/tests/io/test_conf_load_sys $(OUT)/tests/io/test_conf_limits $(OUT)/tests/io/test_base_layout all
 	@REWRITE=1 tests/run-tests.sh 300 $(filter $(OUT)/tests/%,$^)
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -B docs/reference/generate.py
 
-# The manual as a web site, in build/site.
+# Build the manual as a website in build/site.
 site:
 	@$(call install_packages,site)
 	@docs/site/build.sh build/site
 
-# Write gaps and costs, into docs/dev/measurements.md: make bench BENCH="--runs 3 --with-patroni".
+# Measure downtime and resource use, for docs/dev/measurements.md: make bench BENCH="--runs 3 --with-patroni".
 bench:
 	@$(MAKE) --no-print-directory deps
 	@$(call install_packages,bench)
@@ -366,28 +366,28 @@ bench:
 
 ## Other builds and systems
 
-# The programs and every test program, without running any.
+# Build the programs and all tests, without running them.
 build-all: build-tests build-clusters
 
-# What the simulator, the end-to-end tests and the drills run.
+# Build what the simulators, the end-to-end tests and the drills need.
 build-clusters: all $(SIM) $(YEARS_SIM) $(DRILL)
 
 build-tests: build-io $(UNIT)
 
 build-io: all $(IO)
 
-# For the warnings of a compiler, nothing has to be linked.
+# Compile the tests without linking, to see a compiler's warnings.
 compile-tests: $(addsuffix .o,$(UNIT) $(IO))
 
-# Install only those that `make check` and `make quick` need.
+# Install only the packages that `make check` and `make quick` need.
 deps-check:
 	@$(call install_packages,build server check $(if $(wildcard .git),lint))
 
-# Install only those that a server needs.
+# Install only the packages that a server needs.
 deps-server:
 	@$(call install_packages,build server)
 
-# Build this system's package, and try it beside whatever runs here; one that you have: make smoke PACKAGE=FILE
+# Build this system's package and test it, without affecting running services. To skip the build: make smoke PACKAGE=FILE
 smoke: FORMAT = $(if $(filter dnf,$(shell packages/layout.sh installer 2>/dev/null)),rpm,deb)
 smoke: LISTS = $(if $(PACKAGE),,build $(FORMAT) site) $(if $(BIN_DIR),,server) demo smoke
 smoke:
@@ -395,7 +395,7 @@ smoke:
 	@exec $(PYTHON) -B -E tests/smoke/smoke.py $(if $(PACKAGE),--package "$(PACKAGE)") \
 		$(if $(BIN_DIR),--bin-dir "$(BIN_DIR)") $(if $(SCRATCH),--scratch "$(SCRATCH)")
 
-# arm64, old libraries, Debian 13, and PostgreSQL 13 to 19; or some of it: make portable PARTS="rhel9 pg19"
+# Test arm64, old libraries, Debian 13 and PostgreSQL 13 to 19, or a subset: make portable PARTS="rhel9 pg19"
 portable: deps
 	@$(call install_packages,arm64 machines portable)
 	@tests/portable/run.sh $(PARTS)

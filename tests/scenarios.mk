@@ -15,45 +15,45 @@ SCENARIOS := drill e2e e2e-apps e2e-backup e2e-containers e2e-fresh e2e-install 
 
 ## Real clusters
 
-# Whole clusters with real daemons, with pytest: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
+# Run the end-to-end tests: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
 e2e:
 	@$(call install_packages,backup jdbc site deb releases)
 	@$(MAKE) --no-print-directory all $(YEARS_SIM) $(DRILL)
 	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
 		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
 
-# Stopped clusters of every release start with this build, and the usage of the last release is replayed.
+# Start a stopped cluster of every release with this build, and replay the last release's usage.
 e2e-releases: deps
 	@$(call install_packages,releases)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 3000 $(PYTHON) -m pytest -q -ra -n $(CORES) \
 		tests/e2e/upgrades/test_stopped_releases.py tests/e2e/upgrades/releases.py
 
-# A running cluster moves from Debian's Patroni and etcd to pgbaton.
+# Migrate a running cluster from Debian's Patroni and etcd to pgbaton.
 e2e-patroni: deps
 	@$(call install_packages,patroni)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 600 $(PYTHON) -m pytest -q tests/e2e/setup/from_patroni.py
 
-# Graphite, Kea, Minion and Redmine meet each planned change and each fault.
+# Test Graphite, Kea, Minion and Redmine in each planned change and each fault.
 e2e-apps:
 	@$(call install_packages,build server check apps)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) tests/as-root.sh $(PYTHON) -m pytest -q -s --tb=short tests/e2e/apps/apps.py
 
-# The recipes of docs/backup.md with Debian's pgBackRest, and all recipes of the manual on one cluster.
+# Test the backup recipes with Debian's pgBackRest, and all of the manual's recipes on one cluster.
 e2e-backup: deps
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) timeout 1200 $(PYTHON) -m pytest -q tests/e2e/backup/pgbackrest.py tests/e2e/backup/recipes.py
 
-# Backups, restores and S3 with the newest pgBackRest that Debian has.
+# Test backups, restores and S3 with Debian's newest pgBackRest.
 e2e-pgbackrest: deps
 	@$(MAKE) --no-print-directory all $(YEARS_SIM)
 	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" PGBATON_BUILD=$(abspath $(OUT)) \
 		$(PYTHON) -m pytest -q -ra -n $(CORES) --dist loadfile tests/e2e/backup
 
-# The life of the shipped cluster, with a restore after each step, and its disasters: make life SEED=1 LAPS=3
+# Run the lifecycle test and the disaster scenarios: make life SEED=1 LAPS=3
 life: STORIES ?= $(addprefix tests/e2e/soak/,test_life.py life_full_disk.py life_offsite.py)
 life:
 	@$(call install_packages,build server check)
@@ -61,14 +61,14 @@ life:
 	@PGBATON_BUILD=$(abspath $(OUT)) SEED=$(SEED) LAPS=$(LAPS) tests/as-root.sh \
 		$(PYTHON) -m pytest -q -s $(STORIES)
 
-# Take docs/status-page.png anew, from a real cluster.
+# Regenerate docs/status-page.png from a real cluster.
 picture:
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/e2e/monitoring/picture.py
 
 ## Long runs
 
-# Faults while clients write, and a verdict: make drill HOURS=1 SEED=1 REPLICATION=quorum|sync|async|control NODES=5 ORIGIN=minimal|setup|grown
+# Inject random faults while clients write: make drill HOURS=1 SEED=1 REPLICATION=quorum|sync|async|control NODES=5 ORIGIN=minimal|setup|grown
 drill:
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all $(DRILL)
@@ -77,7 +77,7 @@ drill:
 		REPLICATION=$(REPLICATION) ORIGIN=$(ORIGIN) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q \
 		-p no:cacheprovider tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
 
-# Full load, then a DBA's chores; nothing may happen: make soak MINUTES=30 REPLICATION=async SOAK=load|chores|healthy|life
+# Check stability under full load and maintenance: make soak MINUTES=30 REPLICATION=async SOAK=load|chores|healthy|life
 soak: SOAK_load := tests/e2e/soak/soak.py
 soak: SOAK_healthy := tests/e2e/soak/soak_healthy.py
 soak: SOAK_life := tests/e2e/soak/soak_life.py
@@ -88,25 +88,25 @@ soak:
 	@PGBATON_BUILD=$(abspath $(OUT)) MINUTES=$(MINUTES) REPLICATION=$(REPLICATION) SEED=$(SEED) $(PYTHON) -m pytest -q -s \
 		$(foreach name,$(or $(SOAK),load chores),$(or $(SOAK_$(name)),$(error SOAK is load, chores, healthy or life, not "$(name)")))
 
-# A logical subscriber over many changes of the primary: make failovers ROUNDS=20
+# Check a logical subscriber across many changes of primary: make failovers ROUNDS=20
 failovers:
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/soak/failovers.py
 
-# Planned changes of the primary that no client of PgBouncer notices: make switchovers ROUNDS=100
+# Check that planned changes cause no errors through PgBouncer: make switchovers ROUNDS=100
 switchovers: ROUNDS := 100
 switchovers:
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) $(PYTHON) -m pytest -q -s tests/e2e/soak/switchovers.py
 
-# Planned changes of the primary in which no login fails: make logins ROUNDS=100
+# Check that no login fails in planned changes: make logins ROUNDS=100
 logins: ROUNDS := 100
 logins:
 	@$(call install_packages,build server check)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) ROUNDS=$(ROUNDS) tests/as-root.sh $(PYTHON) -m pytest -q -s tests/e2e/soak/logins.py
 
-# Power cuts and hung daemons after which no request at the virtual IP hangs: make hangs CUTS=30 HANGS=10
+# Check that no request at the virtual IP hangs after a power cut or a hung daemon: make hangs CUTS=30 HANGS=10
 hangs:
 	@$(call install_packages,build server check)
 	@$(MAKE) --no-print-directory all
@@ -114,7 +114,7 @@ hangs:
 
 ## Packages and whole machines
 
-# The packages, installed, upgraded and removed in new systems with systemd; docs/quickstart.md; the Ansible role.
+# Test the packages, the quick start and the Ansible role on new systems with systemd.
 e2e-install: deps deb rpm
 	@$(call install_packages,machines)
 	@$(MAKE) --no-print-directory all
@@ -122,50 +122,50 @@ e2e-install: deps deb rpm
 		$(addprefix tests/e2e/packages/,install.py appliance.py in_production.py playbook.py role_chores.py \
 			sources.py weekly.py last_wal.py)
 
-# The commands of the README, each in an empty Debian 12 and 13; fewer: make e2e-fresh DEBIAN=13 ONLY=demo
+# Run the README's commands on an empty Debian 12 and 13, or a subset: make e2e-fresh DEBIAN=13 ONLY=demo
 e2e-fresh:
 	@$(call install_packages,machines)
 	@DEBIAN="$(DEBIAN)" $(PYTHON) -m pytest -q -ra --durations=0 -k "$(ONLY)" tests/e2e/packages/fresh.py
 
-# The image and compose.yaml, with Debian's Podman.
+# Test the image and compose.yaml with Debian's Podman.
 e2e-containers:
 	@$(call install_packages,containers)
 	@$(PYTHON) -m pytest -q tests/e2e/packages/containers.py
 
-# PACKAGE=file.deb saves the build there. PGBOUNCER=newest takes the PgBouncer of Debian's unstable suite.
-# `pgbouncer enable` on three machines with Debian 13 and systemd.
+# PACKAGE=file.deb skips the build. PGBOUNCER=newest uses the PgBouncer of Debian's unstable suite.
+# Test `pgbouncer enable` on three machines with Debian 13 and systemd.
 e2e-pooling: deps
 	@$(call install_packages,machines)
 	@$(MAKE) --no-print-directory all
 	@PGBATON_BUILD=$(abspath $(OUT)) PACKAGE=$(PACKAGE) PGBOUNCER=$(PGBOUNCER) \
 		$(PYTHON) -m pytest -q tests/e2e/packages/pooling.py
 
-# Three machines go from Debian 12 to 13, and on to PostgreSQL 17. PACKAGE and NEXT_PACKAGE save the builds.
+# Upgrade three machines from Debian 12 to 13, then to PostgreSQL 17. PACKAGE and NEXT_PACKAGE skip the builds.
 e2e-next-debian:
 	@$(call install_packages,server check machines)
 	@PACKAGE="$(PACKAGE)" NEXT_PACKAGE="$(NEXT_PACKAGE)" tests/as-root.sh \
 		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/next_debian.py
 
-# The lifecycle test on simulations of other systems: make e2e-systems SYSTEM=pgdg|redhat|ubuntu22 PACKAGE=file
+# Run the lifecycle test on simulations of other systems: make e2e-systems SYSTEM=pgdg|redhat|ubuntu22 PACKAGE=file
 e2e-systems:
 	@$(call install_packages,server check machines systems)
 	@SYSTEM="$(SYSTEM)" PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \
 		$(PYTHON) -m pytest -q -s --tb=short $(addprefix tests/e2e/systems/,life_systems.py role.py) \
 		$(if $(PACKAGE)$(STEPS),,tests/e2e/systems/smoke_systems.py)
 
-# The package under systemd, with people's habits and chores: make life-debian DEBIAN=13 MINUTES=60 SEED=1
+# Test the package under systemd, with typical administration tasks: make life-debian DEBIAN=13 MINUTES=60 SEED=1
 life-debian:
 	@$(call install_packages,server check machines)
 	@DEBIAN=$(DEBIAN) MINUTES=$(MINUTES) SEED=$(SEED) PACKAGE="$(PACKAGE)" STEPS="$(STEPS)" tests/as-root.sh \
 		$(PYTHON) -m pytest -q -s --tb=short tests/e2e/soak/life_debian.py
 
-# The guard with a watchdog, and the queue in which logins wait, in a virtual machine with Debian's kernel.
+# Test the watchdog and the queue for waiting logins in a virtual machine.
 vm:
 	@$(call install_packages,vm)
 	@$(MAKE) --no-print-directory all $(OUT)/tests/vm/daemon $(OUT)/tests/vm/syn_queue
 	@PGBATON_BUILD=$(abspath $(OUT)) $(PYTHON) -m pytest -q tests/vm
 
-# The quick start on three virtual machines, and the faults of whole machines; one: make machines ONLY=snapshot
+# Test machine faults on three virtual machines, or one fault: make machines ONLY=snapshot
 machines: deps deb
 	@$(call install_packages,vm virtual)
 	@$(PYTHON) -m pytest -v -s -k "$(ONLY)" tests/vm/hardware_faults.py
