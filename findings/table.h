@@ -237,7 +237,7 @@ ROW(BACKUP_TEST_UNREADABLE, RESTORE, NOTE, 0,
     "the result of its last restore test cannot be read" PRIVATE("{error}"),
     "run " CTL("backup test") " there again")
 
-TOPIC(PAUSE, "The pause")
+TOPIC(PAUSE, "Pause mode")
 ROW(STOPPED_IN_PAUSE, PAUSE, WARNING, STATE,
     "its PostgreSQL is not running, and is not started automatically while the cluster is paused",
     "start it, or run " CTL("resume"))
@@ -315,7 +315,7 @@ ROW(SLOTS_USED_UP, REPLICATION, WARNING, 0,
     "it cannot create more replication slots, because all are in use",
     "raise max_replication_slots and restart, or drop unused slots")
 
-TOPIC(COMMITS, "Commits that wait, or do not")
+TOPIC(COMMITS, "Synchronous commits")
 ROW(COMMITS_WAIT, COMMITS, WARNING, OUTAGE,
     WORDS_COMMITS_WAIT ", because {standbys_lack_wal_or_are_behind}", "{repair_or_wait}")
 ROW(COMMITS_WAIT_FOR_NAMED, COMMITS, WARNING, OUTAGE,
@@ -362,7 +362,7 @@ ROW(CONFIRMS_TWICE, COMMITS, WARNING, 0,
     "few nodes",
     "set postgresql.use_slots: true")
 
-TOPIC(LOCKS, "Sessions that hold up a node")
+TOPIC(LOCKS, "Sessions that block a node")
 ROW(SESSION_BLOCKS, LOCKS, WARNING, 0,
     "session {pid} of {role} ({activity}) is blocking {what}",
     "wait, or terminate session {pid}")
@@ -374,7 +374,7 @@ ROW(CATALOGUE_LOCKED, LOCKS, WARNING, 0,
     "session holds it",
     "query pg_locks in a session that is still open")
 
-TOPIC(REPLAY, "Queries that hold up replay")
+TOPIC(REPLAY, "Queries that block replay")
 ROW(QUERY_HOLDS_REPLAY, REPLAY, WARNING, 0,
     "a long query of {*role} (pid {pid}) is blocking WAL replay",
     "wait, or terminate that session; PostgreSQL cancels the query after "
@@ -411,12 +411,12 @@ ROW(STREAM_LOGIN_FAILS, LOGIN, WARNING, 0,
 ROW(REWIND_LOGIN_FAILS, LOGIN, WARNING, 0,
     "pg_rewind would fail: {why};", "{advice}")
 
-TOPIC(ADDRESS, "The floating address")
+TOPIC(ADDRESS, "The virtual IP")
 ROW(VIP_WITHOUT_INTERFACE, ADDRESS, WARNING, SHUTS_OUT | RANKS_LAST,
     "vip: no interface is in the network of {*address};", "set vip_interface")
 ROW(VIP_NOT_SET, ADDRESS, WARNING, SHUTS_OUT | RANKS_LAST, "vip: {why}", "")
 
-TOPIC(LINK, "The link of the floating address")
+TOPIC(LINK, "The network link of the virtual IP")
 ROW(VIP_LINK_DOWN, LINK, WARNING, SHUTS_OUT | RANKS_LAST,
     "vip: the interface {*interface} is down or has no carrier, so clients cannot reach {address} "
     "on this node",
@@ -493,7 +493,7 @@ ROW(RESTORE_HANGS, ARCHIVE, WARNING, 0,
     "its restore_command is hung, so it receives no WAL",
     "fix access to the archive, or remove the command and restart this node")
 
-TOPIC(OVERFLOW, "WAL that waits for the archive")
+TOPIC(OVERFLOW, "Unarchived WAL")
 ROW(ARCHIVE_FILLS_DISK, OVERFLOW, WARNING, 0,
     "unarchived WAL will soon fill the disk, which stops PostgreSQL",
     "fix archiving if it is failing, reduce the write load, or allow a gap in the archive with "
@@ -747,7 +747,7 @@ ROW(CANNOT_REWIND, DURABILITY, WARNING, 0,
     "after a failover it cannot be rewound",
     "enable full_page_writes and wal_log_hints, or remove_data_directory_on_rewind_failure")
 
-TOPIC(EFFECTS, "What clients meet")
+TOPIC(EFFECTS, "Problems that affect clients")
 ROW(CLIENTS_BLOCKED, EFFECTS, WARNING, OUTAGE | RISK,
     "throughput in the database \"{*database}\" has collapsed, because {count} sessions are "
     "waiting for locks behind {blocker}",
@@ -788,7 +788,7 @@ ROW(LOG_NOT_COUNTABLE, EFFECTS, NOTE, RISK,
     "stderr, and log_min_messages must include errors; with logging_collector, csvlog needs no "
     "prefix")
 
-TOPIC(CLIENTS, "What clients meet")
+TOPIC(CLIENTS, "Problems that affect clients")
 ROW(ALL_LOGINS_FAIL, CLIENTS, WARNING, SHUTS_OUT | RANKS_LAST | RISK, "{why_every_login_fails}", "")
 ROW(READ_ONLY_BY_ALTER_SYSTEM, CLIENTS, WARNING, SHUTS_OUT | RANKS_LAST,
     "clients cannot write while this node is the primary",
@@ -963,7 +963,7 @@ ROW(LIBRARIES_TAKEN_BACK, ALTER_SYSTEM, WARNING, SETTING,
     NOT_IN_EFFECT "the libraries set by ALTER SYSTEM were reverted, because all logins failed: "
     "{why}", "")
 
-TOPIC(PROGRAMS, "Programs that the settings name")
+TOPIC(PROGRAMS, "Programs specified in the settings")
 ROW(BIN_DIR_EMPTY, PROGRAMS, WARNING, SETTING,
     NOT_IN_EFFECT "postgresql.bin_dir: the PostgreSQL binaries are not in that directory;",
     "correct it, then run reload")
@@ -996,7 +996,7 @@ ROW(ROTATION_UNFINISHED, PASSWORDS, NOTE, 0,
     "unless the rotation is still running, finish it: run " CTL("secrets rotate") " again on all "
     "nodes, with the same arguments as before")
 
-TOPIC(SETTINGS, "Other settings without an effect")
+TOPIC(SETTINGS, "Other settings that have no effect")
 ROW(RELOAD_FAILED, SETTINGS, WARNING, 0, "its settings were not reloaded: {why}", "")
 ROW(DAEMON_NEEDS_RESTART, SETTINGS, WARNING, SETTING,
     NOT_IN_EFFECT "{*setting} has changed in its settings file", "restart its daemon")
