@@ -30,7 +30,7 @@ void asks_add(struct ha *ha, const struct command *command)
         ask = ha->asks[i].id == 0 ? &ha->asks[i] : NULL;
     }
     if (ask == NULL || command->config_size >= CLUSTER_CONFIG_SIZE) {
-        asks_reply(ha, asks_id(command), 503, "too many requests at a time");
+        asks_reply(ha, asks_id(command), 503, "too many concurrent requests");
         return;
     }
     ask->id = asks_id(command);
@@ -84,20 +84,19 @@ static bool is_last_standby(const struct ha *ha, uint64_t node)
 static const char *why_keep(const struct ha *ha, uint64_t node)
 {
     if (node == ha->cluster.last.node) {
-        return ha->cluster.phase != CLUSTER_REVOKED ? "the primary cannot be removed: first switch "
-                                                      "over to another node with `" CTL_NAME
-                                                      " switchover`"
-                                                    : "the last primary cannot be removed before "
-                                                      "another node has taken over: `" CTL_NAME
-                                                      " list` says why none has, and what helps";
+        return ha->cluster.phase != CLUSTER_REVOKED
+                   ? "the primary cannot be removed: first switch "
+                     "over to another node with `" CTL_NAME " switchover`"
+                   : "the last primary cannot be removed until another node has taken over: "
+                     "`" CTL_NAME " list` shows why none has, and what to do";
     }
     if (sync_is_wanted(ha) && ha->dynamic.sync_strict && is_last_standby(ha, node)) {
-        return "every commit would wait, because it is the only replica: first add another one, or "
-               "run edit-config -s synchronous_mode_strict=false";
+        return "it is the only replica, so all commits would block: first add another one, or run "
+               "edit-config -s synchronous_mode_strict=false";
     }
     if (ha->cluster.phase == CLUSTER_REVOKED && ha->leader.no_grant_reason[0] != '\0') {
-        return "a member is removed only while there is a primary: `" CTL_NAME
-               " list` says why there is none";
+        return "a member can be removed only while there is a primary: `" CTL_NAME
+               " list` shows why there is none";
     }
     return hears_majority(ha, node) ? NULL
                                     : "too few of the other voters are connected: start them, or "
@@ -125,8 +124,8 @@ static const char *why_not(const struct ha *ha, const struct command *command)
     const struct cluster *cluster = &ha->cluster;
 
     if (ha_must_ask_members(ha) && command->kind != COMMAND_RECOVERED) {
-        return "nothing was changed: too few members are heard; `" CTL_NAME
-               " list` says what helps";
+        return "nothing was changed: too few members are reachable; `" CTL_NAME
+               " list` shows what to do";
     }
     switch (command->kind) {
     case COMMAND_REQUEST_SET:
@@ -141,7 +140,8 @@ static const char *why_not(const struct ha *ha, const struct command *command)
         /* Rule 27: whoever asked has not looked whether the primary runs on in the pause. */
         if (command->request.kind == CLUSTER_REQUEST_FAILOVER && command->unpaused &&
             pause_is_set(ha) && cluster->request.id != command->request.id) {
-            return "the cluster was paused meanwhile: look whether the primary runs, and ask again";
+            return "the cluster was paused in the meantime: check that the primary is running, and "
+                   "retry";
         }
         return NULL;
     case COMMAND_MEMBER_REMOVE:
@@ -151,7 +151,7 @@ static const char *why_not(const struct ha *ha, const struct command *command)
     case COMMAND_RECOVERED:
         return NULL;
     case COMMAND_NONE:
-        return "the leader runs an older version, which does not know this request";
+        return "the leader runs an older version, which does not support this request";
     case COMMAND_MEMBER_SET:
     case COMMAND_INIT:
     case COMMAND_REVOKE:
@@ -169,7 +169,7 @@ static const char *why_not(const struct ha *ha, const struct command *command)
     case COMMAND_KINDS:
         break;
     }
-    return "this is an internal command, which only the Raft leader may give";
+    return "this is an internal command, which only the Raft leader may issue";
 }
 
 static void propose(struct ha *ha, const struct command *command)
@@ -325,7 +325,7 @@ static void send(struct ha *ha, struct ha_ask *ask)
     }
 }
 
-#define IF_LOST "; if they are lost for good, see `" CTL_NAME " recover --help`"
+#define IF_LOST "; if they are permanently lost, see `" CTL_NAME " recover --help`"
 
 /* The node that left first still counts votes that were given up since. */
 static bool may_be_decided(const struct ha *ha)
@@ -340,14 +340,14 @@ static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
                              "repeat it";
     }
     if (era_needs_failover(ha)) {
-        return "nothing was changed: the members that run can elect no leader; `" CTL_NAME
-               " list` says what helps";
+        return "nothing was changed: the running members cannot elect a leader; `" CTL_NAME
+               " list` shows what to do";
     }
     return ask->was_sent ? WORDS_UNKNOWN
-               ", the change may still take effect: no majority of the voters is "
-               "connected; start the nodes that are down, or repair the network" IF_LOST
-                         : "nothing was changed: no majority of the voters is connected; start "
-                           "the nodes that are down, or repair the network" IF_LOST;
+               ", the change may still take effect: no majority of the voters is connected; start "
+               "the nodes that are down, or fix the network" IF_LOST
+                         : "nothing was changed: no majority of the voters is connected; start the "
+                           "nodes that are down, or fix the network" IF_LOST;
 }
 
 /* A failover may lose commits, and the node that brings the majority back may have them. */

@@ -204,41 +204,41 @@ static const char *judge_data(const struct ha *ha, struct ha_era *era)
     const enum pg_data data = ha->facts.data;
 
     if (ha->settings.witness) {
-        return "a witness has no data with which a cluster could go on";
+        return "a witness has no data from which a cluster could continue";
     }
     if (!ha->facts_known || data == PG_DATA_UNKNOWN) {
         era->is_early = true;
-        return "the daemon has not looked at its data directory yet; " WORDS_TRY_AGAIN;
+        return "the daemon has not examined its data directory yet; " WORDS_TRY_AGAIN;
     }
     if (data == PG_DATA_VALID && datadir_has(ha, FLAW_FORKED)) {
-        return "somebody started it as a primary by hand, so its data directory has WAL that no "
-               "other node has: if the others are lost and you want these data, delete the file "
-               "pgbaton.record in it, restart the daemon and run this again";
+        return "it was started manually as a primary, so its data directory has WAL that no other "
+               "node has: if the other nodes are lost and you want this data, delete the file "
+               "pgbaton.record in that directory, restart the daemon, and rerun this command";
     }
     if (data == PG_DATA_VALID || (data == PG_DATA_EMPTY && ha->dynamic.clone_without_primary)) {
         return NULL;
     }
-    return "this node has no data directory that can be used; run it on a node that has one";
+    return "this node has no usable data directory; run the command on a node that has one";
 }
 
-#define NOT_QUIET                                                                                \
-    "nothing was changed, because the old primary may still run: a member has just started and " \
-    "cannot tell yet, or has just heard that primary or a Raft leader; look at `" CTL_NAME       \
-    " list`, and " WORDS_TRY_AGAIN
+#define NOT_QUIET                                                                              \
+    "nothing was changed, because the old primary may still be running: a member has just "    \
+    "started and cannot tell yet, or was just in contact with that primary or a Raft leader; " \
+    "check `" CTL_NAME " list`, and " WORDS_TRY_AGAIN
 
 static const char *plan_failover(const struct ha *ha, struct ha_era *era)
 {
     if (!era_needs_failover(ha)) {
-        return "nothing was changed: the candidate hears no majority of the members (then start "
-               "more nodes), or they may still elect a leader (then wait); `" CTL_NAME
-               " list` says what helps";
+        return "nothing was changed: the candidate cannot reach a majority of the members (start "
+               "more nodes), or they may still elect a leader (wait); `" CTL_NAME
+               " list` shows what to do";
     }
     if (somebody_heard_primary(ha)) {
         era->is_early = true;
         return NOT_QUIET;
     }
     if (ha->settings.novote) {
-        return "a node with the tag novote does not become the primary: name another one";
+        return "a node with the tag novote cannot become the primary: specify another one";
     }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         if (ha->raft.members[i].id != ha->self) {
@@ -263,8 +263,7 @@ static bool may_elect(const struct ha *ha)
 static const char *plan_recovery(const struct ha *ha, struct ha_era *era)
 {
     if (ha_is_alone(ha)) {
-        return "nothing was changed: this node is a majority by itself, so there is nothing to "
-               "recover";
+        return "nothing was changed: this node alone is a majority, so there is nothing to recover";
     }
     for (uint32_t i = 0; i < ha->raft.member_count && !may_elect(ha); i++) {
         const uint64_t node = ha->raft.members[i].id;
@@ -330,9 +329,9 @@ void ha_describe_era(const struct ha *ha, const struct ha_era *era, struct comma
 
     text_init(&reason, whole, sizeof whole);
     if (era->discards) {
-        text_add(&reason, "an operator gave " ERA_DISCARD_OPTION ": later commits are lost");
+        text_add(&reason, "an operator used " ERA_DISCARD_OPTION ": later commits are lost");
     } else if (era->is_failover) {
-        text_add(&reason, "a failover without a quorum: what the last primary wrote alone is lost");
+        text_add(&reason, "a failover without a quorum: what only the last primary had is lost");
     } else {
         describe_lost(ha, era, &reason);
     }

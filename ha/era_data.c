@@ -143,9 +143,9 @@ const char *era_judge_successor(const struct ha *ha, struct ha_era *era)
     }
     text_print(
         era->why, sizeof era->why,
-        "nothing was changed: the cluster went on without this node, and runs at %s. This command "
-        "would stop it and discard its commits. To join it again, stop the daemon here, empty "
-        "raft.data_dir and start it. Only if that cluster cannot serve any more, stop the daemon "
+        "nothing was changed: the cluster continued without this node, and runs at %s. This "
+        "command would stop it and discard its commits. To rejoin it, stop the daemon here, empty "
+        "raft.data_dir and start it. Only if that cluster can no longer serve, stop the daemon "
         "there, and run `" CTL_NAME " recover " ERA_DISCARD_OPTION "` here",
         ha->raft.successor);
     return era->why;
@@ -159,17 +159,17 @@ void era_judge_newer(const struct ha *ha, struct ha_era *era)
         era->discards = true;
         text_print(
             era->why, sizeof era->why,
-            "nothing was changed: \"%s\" has commits that a primary made after the data of this "
-            "node ended. `" CTL_NAME " list` names the node with the newest data, and the command "
-            "for it. To give those commits up, add " ERA_DISCARD_OPTION,
+            "nothing was changed: \"%s\" has commits that are newer than the data of this node. "
+            "`" CTL_NAME " list` shows the node with the newest data, and the command for it. To "
+                         "discard those commits, add " ERA_DISCARD_OPTION,
             newer->member.name);
     } else if ((ha->raft.retired && era_find_unserved(ha) == NULL) || has_missed_era(ha)) {
         era->discards = true;
         text_print(
             era->why, sizeof era->why,
-            "nothing was changed: the cluster went on without the data of this node, so other "
-            "nodes may have newer commits. Start those nodes. If they are lost for good, add %s, "
-            "which gives up all that they have committed",
+            "nothing was changed: the cluster continued without the data of this node, so other "
+            "nodes may have newer commits. Start those nodes. If they are permanently lost, add "
+            "%s, which discards everything that they committed",
             ERA_DISCARD_OPTION);
     }
 }

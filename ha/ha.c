@@ -198,8 +198,8 @@ static void note_applied(struct ha *ha, const struct command *command)
             ha, HA_NOTE_CONFIG_CHANGED, 0, 0, "version %llu%s",
             (unsigned long long)ha->cluster.config_version,
             is_first_of_another(ha)
-                ? ", from the bootstrap.dcs of another node; that of this node differs and has no "
-                  "effect: change what is missing with edit-config"
+                ? ", from the bootstrap.dcs of another node; this node's bootstrap.dcs differs and "
+                  "has no effect: apply what is missing with edit-config"
                 : "");
         return;
     case COMMAND_REQUEST_SET:
@@ -212,7 +212,7 @@ static void note_applied(struct ha *ha, const struct command *command)
     case COMMAND_PAUSE:
         ha_note(
             ha, HA_NOTE_PAUSE, command->epoch, last->node,
-            "paused: nothing happens by itself, and PostgreSQL is left to you");
+            "paused: no automatic actions are taken, and you manage PostgreSQL");
         return;
     case COMMAND_RESUME:
         ha_note(ha, HA_NOTE_PAUSE, command->epoch, last->node, "resumed");
@@ -253,7 +253,7 @@ void ha_apply(struct ha *ha, uint64_t index, uint64_t term, const struct command
     if (command->kind == COMMAND_NONE) {
         ha_note(
             ha, HA_NOTE_UNKNOWN_COMMAND, command->epoch, 0,
-            "entry %llu is skipped: run the newest version that a member has run",
+            "entry %llu is skipped: upgrade to the newest version that any member has run",
             (unsigned long long)index);
         return;
     }

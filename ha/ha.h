@@ -246,42 +246,42 @@ struct ha_reply {
     char text[PG_TEXT_SIZE + 40]; /* What PostgreSQL or its files lack, after a few words. */
 };
 
-#define HA_NOTE_MAP(X)                                        \
-    X(NONE, DEBUG, "nothing")                                 \
-    X(GRANT_SEEN, INFO, "new grant")                          \
-    X(SERVING, INFO, "primary is serving")                    \
-    X(REVOKED, INFO, "grant revoked")                         \
-    X(HANDED_OVER, INFO, "handed over")                       \
-    X(REVOKING, WARNING, "revoking the grant")                \
-    X(PRIMARY_LEFT, INFO, "the primary was shut down")        \
-    X(CHOSEN, INFO, "chose the next primary")                 \
-    X(NO_CANDIDATE, WARNING, "nobody can be primary")         \
-    X(HANDING_OVER, INFO, "handing over")                     \
-    X(LEASE_TAKEN, INFO, "lease runs")                        \
-    X(LEASE_LOST, ERROR, "lease ended")                       \
-    X(LEASE_IN_DOUBT, WARNING, "lease in doubt")              \
-    X(SUSPENDED, WARNING, "suspended")                        \
-    X(SUSPENSION_OVER, WARNING, "suspension is over")         \
-    X(ROUND_REFUSED, DEBUG, "does not answer a lease round")  \
-    X(PLEDGED, INFO, "pledged")                               \
-    X(ACTION, INFO, "action")                                 \
-    X(ACTION_FAILED, ERROR, "action failed")                  \
-    X(PG_DIED, ERROR, "PostgreSQL died")                      \
-    X(UNFIT, ERROR, "PostgreSQL cannot serve")                \
-    X(REFUSES_GRANT, ERROR, "cannot take this grant")         \
-    X(ADOPTED, INFO, "adopted a running PostgreSQL")          \
-    X(INIT_CLAIMED, INFO, "may initialise the cluster")       \
-    X(WRONG_SYSTEM, CRITICAL, "system identifier mismatch")   \
-    X(DIVERGED, WARNING, "WAL diverged from the primary's")   \
-    X(MEMBER_CHANGE, INFO, "membership")                      \
-    X(NOT_ADMITTED, ERROR, "the cluster refuses this node")   \
-    X(REQUEST, INFO, "request")                               \
-    X(CONFIG_CHANGED, INFO, "dynamic configuration changed")  \
-    X(VOID_COMMAND, DEBUG, "void command")                    \
-    X(UNKNOWN_COMMAND, ERROR, "a command of a newer version") \
-    X(TOO_OLD, ERROR, "a member's version is too old")        \
-    X(TRANSFER, INFO, "hands Raft leadership to the primary") \
-    X(PAUSE, INFO, "maintenance mode")                        \
+#define HA_NOTE_MAP(X)                                          \
+    X(NONE, DEBUG, "nothing")                                   \
+    X(GRANT_SEEN, INFO, "primary role assigned")                \
+    X(SERVING, INFO, "primary is serving")                      \
+    X(REVOKED, INFO, "primary role revoked")                    \
+    X(HANDED_OVER, INFO, "handed over")                         \
+    X(REVOKING, WARNING, "revoking the primary role")           \
+    X(PRIMARY_LEFT, INFO, "the primary was shut down")          \
+    X(CHOSEN, INFO, "chose the next primary")                   \
+    X(NO_CANDIDATE, WARNING, "no node can be primary")          \
+    X(HANDING_OVER, INFO, "handing over")                       \
+    X(LEASE_TAKEN, INFO, "lease acquired")                      \
+    X(LEASE_LOST, ERROR, "lease ended")                         \
+    X(LEASE_IN_DOUBT, WARNING, "lease in doubt")                \
+    X(SUSPENDED, WARNING, "suspended")                          \
+    X(SUSPENSION_OVER, WARNING, "suspension is over")           \
+    X(ROUND_REFUSED, DEBUG, "does not answer a lease round")    \
+    X(PLEDGED, INFO, "reported WAL position")                   \
+    X(ACTION, INFO, "action")                                   \
+    X(ACTION_FAILED, ERROR, "action failed")                    \
+    X(PG_DIED, ERROR, "PostgreSQL died")                        \
+    X(UNFIT, ERROR, "PostgreSQL cannot serve")                  \
+    X(REFUSES_GRANT, ERROR, "cannot become the primary")        \
+    X(ADOPTED, INFO, "adopted a running PostgreSQL")            \
+    X(INIT_CLAIMED, INFO, "may initialize the cluster")         \
+    X(WRONG_SYSTEM, CRITICAL, "system identifier mismatch")     \
+    X(DIVERGED, WARNING, "WAL diverged from the primary's")     \
+    X(MEMBER_CHANGE, INFO, "membership")                        \
+    X(NOT_ADMITTED, ERROR, "the cluster refuses this node")     \
+    X(REQUEST, INFO, "request")                                 \
+    X(CONFIG_CHANGED, INFO, "dynamic configuration changed")    \
+    X(VOID_COMMAND, DEBUG, "void command")                      \
+    X(UNKNOWN_COMMAND, ERROR, "a command of a newer version")   \
+    X(TOO_OLD, ERROR, "a member's version is too old")          \
+    X(TRANSFER, INFO, "handing Raft leadership to the primary") \
+    X(PAUSE, INFO, "maintenance mode")                          \
     X(LEAVING, INFO, "leaving")
 
 enum ha_note_kind {

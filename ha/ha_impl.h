@@ -30,7 +30,7 @@
 
 /* The reason for which a standby with blocked replay is started again. */
 #define HA_WHY_BLOCKED \
-    "it needs a restart, because max_connections or the like is higher on the primary"
+    "it needs a restart, because max_connections or a similar setting is higher on the primary"
 
 /* The same proposal is made again if it is not decided in this time, or if Raft did not accept
  * it. */

@@ -99,7 +99,7 @@ const char *leader_why_stay(const struct ha *ha, uint64_t successor)
     }
     if (old->stopped.stay == HA_STAY_NO_REASON && successor != 0 &&
         is_quicker(ha, &old->stopped, replay_left_ms(ha_known_status(ha, successor)))) {
-        return "a replica would need longer for its replay";
+        return "a replica would take longer to replay WAL";
     }
     return describe_stay(old->stopped.stay);
 }

@@ -228,8 +228,8 @@ static const char *why_not_begun(const struct ha *ha)
 
     return primary != NULL && primary->why_failed[0] != '\0'
                ? primary->why_failed
-               : "it could not begin in time, and the primary has not changed: look at `list`, and "
-                 "ask again";
+               : "it could not begin in time, and the primary has not changed: check `list`, and "
+                 "retry";
 }
 
 /* A slot whose consumer confirms nothing may never get its copy, so this says how to continue. */
@@ -269,11 +269,11 @@ void request_tick(struct ha *ha)
         return;
     }
     if (is_stale(ha)) {
-        end_request(ha, "the voters had no majority for a while: look at `list`, and ask again");
+        end_request(ha, "the voters had no majority for a while: check `list`, and retry");
         return;
     }
     if (is_of_older_epoch(&ha->cluster)) {
-        end_request(ha, "the primary was interrupted meanwhile: look at `list`, and ask again");
+        end_request(ha, "the primary was interrupted in the meantime: check `list`, and retry");
         return;
     }
     why_not = request_judge(ha, request, why, sizeof why);

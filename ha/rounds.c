@@ -300,8 +300,8 @@ void rounds_tick(struct ha *ha)
             !pause_stands(ha)) {
             ha_note(
                 ha, HA_NOTE_LEASE_LOST, ha->holder.epoch, ha->self, "%s for %llu ms",
-                unfit_lets_lease_end(ha) ? "its disk stands still, so it has sent no round"
-                                         : "no majority answered",
+                unfit_lets_lease_end(ha) ? "its disk stalled, so it did not renew the lease"
+                                         : "no majority responded",
                 (unsigned long long)time_since(ha->now_ms, ha->holder.completed_sent_ms));
         }
     }

@@ -402,7 +402,7 @@ void status_receive(struct ha *ha, const struct ha_message *message)
     if (product_is_too_old(status->version) && !text_equal(status->version, peer->status.version)) {
         ha_note(
             ha, HA_NOTE_TOO_OLD, 0, message->from,
-            "\"%s\" runs " PRODUCT_NAME " %s, and this node needs " PRODUCT_PREVIOUS_VERSION
+            "\"%s\" runs " PRODUCT_NAME " %s, but this node requires " PRODUCT_PREVIOUS_VERSION
             " or later on every member; stop its service, and start it with " PRODUCT_VERSION,
             status->member.name, status->version);
     }

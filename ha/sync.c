@@ -821,7 +821,7 @@ enum cluster_cover sync_describe_proof(
     text_init(&text, whole, sizeof whole);
     if (cluster_begins_era(&ha->cluster) && served != NULL && served->node != grantee &&
         !served->standby) {
-        text_print(proof, size, WORDS_PROOF_NONE "what \"%s\" wrote alone is lost", served->name);
+        text_print(proof, size, WORDS_PROOF_NONE "what only \"%s\" had is lost", served->name);
         return CLUSTER_COVER_NONE;
     }
     if (newest == NULL) {

@@ -26,25 +26,25 @@
  * Why a primary has ended: the word for programs, whether somebody has planned it, and what is said
  * of its node. The numbers are stored, so add new causes only at the end.
  */
-#define EVENT_CAUSE_MAP(X)                                                                \
-    X(UNKNOWN, "unknown", false, "the cause is unknown; its own log may tell it")         \
-    X(SWITCHOVER, "switchover", true, "a switchover was asked for")                       \
-    X(FAILOVER, "failover", true, "a failover was asked for")                             \
-    X(RESTART, "restart", true, "its PostgreSQL was restarted")                           \
-    X(LEFT, "daemon_stopped", true, "its daemon was shut down cleanly")                   \
-    X(UNFIT, "unfit", false, "its PostgreSQL could not serve")                            \
-    X(DIED, "died", false, "its PostgreSQL ended unexpectedly")                           \
-    X(KILLED, "killed", false, "its PostgreSQL was killed")                               \
-    X(BY_HAND, "by_hand", false, "somebody stopped its PostgreSQL by hand")               \
-    X(SILENT, "silent", false, "it fell silent to all")                                   \
-    X(REFUSED, "refused", false, "its daemon was gone, and its port refused connections") \
-    X(UNANSWERED, "unanswered", false, "its daemon ran, but did not reach a majority")    \
-    X(CUT_OFF, "cut_off", false, "it ran, but was cut off from a majority of the voters") \
-    X(STOOD_STILL, "stood_still", false, "its daemon hung")                               \
-    X(REBOOTED, "rebooted", false, "its machine went down, and was started again")        \
-    X(DAEMON_DOWN, "daemon_down", false, "its daemon was killed, or has crashed")         \
-    X(GUARD, "guard", false, "no majority confirmed it as the primary within ttl")        \
-    X(PROMOTION, "promotion", true, "the promotion of its cluster was asked for")         \
+#define EVENT_CAUSE_MAP(X)                                                                       \
+    X(UNKNOWN, "unknown", false, "the cause is unknown; check that node's log")                  \
+    X(SWITCHOVER, "switchover", true, "a switchover was requested")                              \
+    X(FAILOVER, "failover", true, "a failover was requested")                                    \
+    X(RESTART, "restart", true, "its PostgreSQL was restarted")                                  \
+    X(LEFT, "daemon_stopped", true, "its daemon was shut down cleanly")                          \
+    X(UNFIT, "unfit", false, "its PostgreSQL could not serve")                                   \
+    X(DIED, "died", false, "its PostgreSQL exited unexpectedly")                                 \
+    X(KILLED, "killed", false, "its PostgreSQL was killed")                                      \
+    X(BY_HAND, "by_hand", false, "its PostgreSQL was stopped manually")                          \
+    X(SILENT, "silent", false, "no other node could reach it")                                   \
+    X(REFUSED, "refused", false, "its daemon was gone, and its port refused connections")        \
+    X(UNANSWERED, "unanswered", false, "its daemon was running, but could not reach a majority") \
+    X(CUT_OFF, "cut_off", false, "it was running, but cut off from a majority of the voters")    \
+    X(STOOD_STILL, "stood_still", false, "its daemon hung")                                      \
+    X(REBOOTED, "rebooted", false, "its machine went down and was restarted")                    \
+    X(DAEMON_DOWN, "daemon_down", false, "its daemon was killed or crashed")                     \
+    X(GUARD, "guard", false, "no majority confirmed it as the primary within ttl")               \
+    X(PROMOTION, "promotion", true, "the promotion of its cluster was requested")                \
     X(RESTORE, "restore", true, "its PostgreSQL was stopped for a restore")
 
 enum event_cause {

@@ -206,7 +206,7 @@ static enum status read_change(
         return status;
     }
     if (list->type != MSGPACK_OBJECT_ARRAY || list->via.array.size > CLUSTER_MEMBERS_MAX) {
-        return ERR(err, INVALID, "\"candidates\" is no array, or is too long");
+        return ERR(err, INVALID, "\"candidates\" is not an array, or is too long");
     }
     change->choice.count = list->via.array.size;
     for (uint32_t i = 0; status == STATUS_OK && i < list->via.array.size; i++) {
@@ -271,7 +271,7 @@ static enum status take_list(
     enum status status = STATUS_OK;
 
     if (list != NULL && list->type != MSGPACK_OBJECT_ARRAY) {
-        return ERR(err, INVALID, "\"%s\" is no array", key);
+        return ERR(err, INVALID, "\"%s\" is not an array", key);
     }
     for (uint32_t i = 0; list != NULL && status == STATUS_OK && i < list->via.array.size; i++) {
         status = take(&list->via.array.ptr[i], store, err);
@@ -292,7 +292,7 @@ static enum status take_all(
         store->cluster = origin.cluster;
         store->tells_since_wall_ms = origin.tells_since_wall_ms;
     } else if (origin.cluster == 0 || origin.cluster != store->cluster) {
-        return ERR(err, REFUSED, "the events are those of another cluster");
+        return ERR(err, REFUSED, "the events belong to another cluster");
     }
     event_merge_verdict(store, &origin.told, false);
     status = take_list(map, "reports", take_report, store, err);

@@ -156,14 +156,14 @@ static void end_in_same_epoch(struct recorder *recorder, const struct ha *ha)
     text_init(&text, sentence, sizeof sentence);
     if (open->from_node == ha->self && recorder->outage.has_stopped &&
         duration_ms >= WORTH_A_NOTE_MS) {
-        text_add(&text, "the primary took no writes for ");
+        text_add(&text, "the primary accepted no writes for ");
         amount_add_span(&text, duration_ms);
-        text_add(&text, ", and then went on");
+        text_add(&text, ", and then continued");
         (void)recorder_act(recorder, ha, EVENT_NO_PRIMARY, sentence, duration_ms);
     } else if (
         (cause == EVENT_CAUSE_SILENT || cause == EVENT_CAUSE_REFUSED) &&
         duration_ms >= ha_ttl(ha)) {
-        text_addf(&text, "it did not hear the primary %s for ", open->from);
+        text_addf(&text, "it could not reach the primary %s for ", open->from);
         amount_add_span(&text, duration_ms);
         (void)recorder_act(recorder, ha, "cut_off", sentence, duration_ms);
     }

@@ -52,7 +52,7 @@ static void record(
     text_init(&text, note.text, sizeof note.text);
     text_addf(
         &text, "%s, but %s: %s", request->text,
-        is_decided ? "it was not carried out" : "the answer was", skip_verdict(why));
+        is_decided ? "it was not carried out" : "the response was", skip_verdict(why));
     event_merge_note(&recorder->store, &note, true);
 }
 

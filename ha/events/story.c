@@ -113,15 +113,15 @@ void story_add_title(const struct event_change *change, struct story_kinds kinds
     if (change->head.id == 0) {
         text_addf(out, "No node is known to be %s. The last one was %s", role, change->from);
     } else if (change->restored_timeline != 0) {
-        text_addf(out, "Restore on %s: the cluster went back to earlier data", change->to);
+        text_addf(out, "Restore on %s: the cluster was reverted to earlier data", change->to);
     } else if (kinds.was_standby != kinds.is_standby) {
         text_addf(
             out, "The cluster was %s, and %s became the %s",
             kinds.is_standby ? "demoted" : "promoted", change->to, role);
     } else if (change->outage.was_shutdown) {
         text_addf(
-            out, "All nodes were shut down, and %s became the %s after their start", change->to,
-            role);
+            out, "All nodes were shut down, and %s became the %s when they started again",
+            change->to, role);
     } else if (change->outage.kept_serving) {
         text_addf(out, "%s stayed the %s, without a failover", change->to, role);
     } else if (text_equal(change->from, change->to)) {
@@ -168,7 +168,7 @@ void story_add_writes(const struct event_change *change, struct text *out)
     }
     text_add(out, change->head.id == 0 ? " so far" : "");
     if (change->outage.is_minimum) {
-        text_add(out, ". No running daemon saw them stop");
+        text_add(out, ". No running daemon saw when they stopped");
     }
     if (change->outage.last_commit_wall_ms != 0) {
         text_add(out, ", and the last known commit was at ");
@@ -177,7 +177,7 @@ void story_add_writes(const struct event_change *change, struct text *out)
     if (change->wait.ms >= WAIT_WORTH_WORDS_MS) {
         text_addf(out, ". %s was the primary for the last ", change->to);
         amount_add_span(out, change->wait.ms);
-        text_add(out, " of these, but its commits waited for a synchronous replica");
+        text_add(out, " of that time, but its commits waited for a synchronous replica");
     }
 }
 
@@ -190,7 +190,7 @@ void story_add_standby_writes(
         text_add(out, "ended with the demotion, at ");
         story_add_time(story_since_wall_ms(change), out);
     } else {
-        text_add(out, "a standby cluster takes none; it had no leader for ");
+        text_add(out, "a standby cluster accepts none; it had no leader for ");
         text_add(out, story_is_minimum(change) ? "at least " : "");
         amount_add_span(out, story_duration_ms(change));
         text_add(out, change->head.id == 0 ? " so far" : "");
@@ -204,7 +204,7 @@ void story_add_note(const struct event_note *note, struct text *out)
         text_addf(out, " by %s", note->caller);
     }
     if (note->repeats > 0) {
-        text_addf(out, " (the last of %" PRIu64 " like it)", (uint64_t)note->repeats + 1);
+        text_addf(out, " (the last of %" PRIu64 " similar events)", (uint64_t)note->repeats + 1);
     }
 }
 
@@ -224,7 +224,7 @@ static const char *judge(const struct event_change *change, const struct event_c
     }
     return candidate->lsn < change->start_lsn
                ? "had less WAL"
-               : "had no less WAL, but ranked lower, for example by replay time, site or "
+               : "had at least as much WAL, but ranked lower, for example by replay time, site or "
                  "failover_priority, or lost a tie";
 }
 
@@ -251,13 +251,13 @@ static void add_no_loss(const struct event_change *change, struct event_loss los
 {
     switch (change->choice.proof) {
     case EVENT_PROOF_SAME_FILES:
-        text_addf(out, "nothing: %s went on with its own files", change->to);
+        text_addf(out, "nothing: %s continued with its own files", change->to);
         return;
     case EVENT_PROOF_STANDBY:
-        text_addf(out, "nothing: %s led a standby cluster, and took no writes", change->from);
+        text_addf(out, "nothing: %s led a standby cluster, and accepted no writes", change->from);
         return;
     case EVENT_PROOF_SYNCHRONOUS:
-        text_addf(out, "nothing that a client was told of: %s", change->proof);
+        text_addf(out, "nothing that was acknowledged to a client: %s", change->proof);
         return;
     case EVENT_PROOF_ALL_WAL:
     case EVENT_PROOF_NONE:
@@ -265,7 +265,7 @@ static void add_no_loss(const struct event_change *change, struct event_loss los
         break;
     }
     if (change->testimony.lost_nothing && loss.bytes > 0) {
-        text_addf(out, "nothing: the WAL that only %s had has no transaction", change->from);
+        text_addf(out, "nothing: the WAL that only %s had contains no transactions", change->from);
     } else {
         text_addf(out, "nothing: %s had all WAL of %s", change->to, change->from);
     }
@@ -274,7 +274,7 @@ static void add_no_loss(const struct event_change *change, struct event_loss los
 void story_add_loss(const struct event_change *change, struct event_loss loss, struct text *out)
 {
     if (change != NULL && change->restored_timeline != 0) {
-        text_add(out, "what was written after those data, which the restore has given up");
+        text_add(out, "everything written after the restored data, which the restore discarded");
         return;
     }
     if (loss.state == EVENT_LOSS_CERTAIN) {
@@ -295,12 +295,12 @@ void story_add_loss(const struct event_change *change, struct event_loss loss, s
     if (change->testimony.has_other_wal) {
         text_addf(
             out,
-            "perhaps all commits that only %s had since a snapshot or another loss of WAL, because "
-            "%s has different WAL",
+            "possibly all commits that only %s had since a snapshot or another loss of WAL, "
+            "because %s has different WAL",
             change->from, change->to);
         return;
     }
-    text_addf(out, "perhaps the last commits of %s", change->from);
+    text_addf(out, "possibly the last commits of %s", change->from);
     if (loss.bytes > 0) {
         text_add(out, change->testimony.end_lsn != 0 ? " (" : " (at least ");
         amount_add_bytes(out, loss.bytes);
@@ -348,8 +348,8 @@ void story_add_invalid_indexes(const struct event_change *change, struct text *o
 {
     if (change->work.index_count > 0) {
         text_add(
-            out, "an index whose concurrent build was ended stays invalid, and IF NOT EXISTS does "
-                 "not build it again. In that database, run `SELECT indexrelid::regclass FROM "
+            out, "an index whose concurrent build was interrupted stays invalid, and IF NOT EXISTS "
+                 "does not rebuild it. In that database, run `SELECT indexrelid::regclass FROM "
                  "pg_index WHERE NOT indisvalid`. Remove that index with DROP INDEX CONCURRENTLY, "
                  "and repeat the statement");
     }

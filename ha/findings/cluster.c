@@ -29,7 +29,7 @@ void collect_cluster(const struct ha *ha, uint64_t now_ms, struct findings *foun
         findings_add(found, FINDING_NO_QUORUM, words);
     } else if (why[0] != '\0' && !has_leader) {
         if (ha->raft.member_count == 0 && ha->raft.missing_partner[0] != '\0') {
-            text_addf(&text, "%s does not answer, and ", ha->raft.missing_partner);
+            text_addf(&text, "%s is not responding, and ", ha->raft.missing_partner);
         }
         text_add(&text, why); /* Perhaps the others have a primary. */
         alone_explain_newest(ha, &text);

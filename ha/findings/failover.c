@@ -29,7 +29,7 @@ static void collect_sync(
         findings_add(
             found, FINDING_SYNC_SITE_EMPTY,
             dynamic->sync_strict ? "commits hang"
-                                 : "commits wait for no replica, and no node would take over",
+                                 : "commits are asynchronous, and no node would take over",
             dynamic->cross_site == SITES_LOCAL_ONLY ? "the site of the primary" : "another site");
     } else if (primary->waits_for_none) {
         findings_add(found, FINDING_NO_SYNC_REPLICA);
@@ -87,7 +87,7 @@ static void collect_copies(
             found, FINDING_SLOT_COPY_UNREADY,
             status->slots_wait && !ha->dynamic.pause
                 ? "wait until the daemon has restarted its PostgreSQL to load the copy"
-                : "wait; if this lasts, the reason appears here");
+                : "wait; if this persists, the reason appears here");
     }
 }
 

@@ -16,7 +16,7 @@
 
 static const char *or_its_log(const char *why)
 {
-    return why[0] == '\0' ? "look at its log" : why;
+    return why[0] == '\0' ? "check its log" : why;
 }
 
 /* --- A server that does not run. --- */
@@ -193,7 +193,7 @@ static void collect_server(
     if (status->state == HA_STATE_SUSPENDED) {
         findings_add(
             found, FINDING_SUSPENDED,
-            status->suspension.by_clock ? "its clock has jumped" : "it has lost its majority");
+            status->suspension.by_clock ? "its clock jumped" : "it lost its majority");
         return;
     }
     if (status->watchdog_failed) {
@@ -206,9 +206,9 @@ static void collect_server(
     if (is_up && status->why_unfit[0] != '\0') {
         findings_add(
             found, FINDING_CANNOT_SERVE, status->why_unfit,
-            status->left_alone
-                ? "end the pause; if its disk hangs, switch its machine off, and run a failover"
-                : "start a node that can take over");
+            status->left_alone ? "resume the cluster; if its disk is hung, power off its machine, "
+                                 "and run a failover"
+                               : "start a node that can take over");
     } else if (is_up && status->progress[0] != '\0') {
         collect_waiting(status, found);
     } else if (member->leader && collect_pause(ha, status, found)) {
@@ -234,12 +234,11 @@ static void collect_broken(const struct ha_status *status, struct findings *foun
 
     findings_add(
         found, FINDING_DATA_BROKEN, or_its_log(knows_why ? fault.text : ""),
-        status->wants_clone ? "it waits to be cloned"
+        status->wants_clone ? "it is waiting to be cloned"
         : findings_find(found, FINDING_CLONE_HELD_BACK, &held)
             ? held.text
-            : "if this cannot be repaired, and "
-              "nobody needs these data, move them "
-              "away, and it is cloned");
+            : "if this cannot be fixed, and you do not need that data, move it away, and the node "
+              "is cloned");
 }
 
 static void collect_data(

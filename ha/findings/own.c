@@ -68,7 +68,7 @@ static void collect_data(const struct ha *ha, struct findings *found)
 
         text_print(
             why, sizeof why,
-            "it lacks disk space, and is not cloned automatically, because %s; `" WORDS_REINIT
+            "it is out of disk space, and is not cloned automatically, because %s; `" WORDS_REINIT
             "` clones it anyway",
             space_explain(ha));
         findings_add(found, FINDING_CLONE_HELD_BACK, why);
@@ -98,7 +98,7 @@ static void collect_server(const struct ha *ha, struct findings *found)
     if (facts->observed && facts->run == PG_RUN_UP) {
         findings_add(
             found, facts->in_recovery ? FINDING_OBSERVED_STANDBY : FINDING_OBSERVED_PRIMARY,
-            ha->damage.failed_to_start ? "failed to start" : "ended several times");
+            ha->damage.failed_to_start ? "failed to start" : "exited several times");
     }
     if (ha->restart.missed_wall_ms != 0 && facts->start_id == ha->restart.scheduled_start_id) {
         char time[WHEN_SIZE];

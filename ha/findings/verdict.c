@@ -66,18 +66,18 @@ static void amend_forecast(const struct ha *ha, struct ha_view *view)
         view->verdict.successor_is_flawed = true;
         forecast->state = FORECAST_RISK;
         text_addf(
-            &rest, " But clients may then be kept out: correct the problem of %s first.",
+            &rest, " But clients may then be refused: fix the problem on %s first.",
             next->member.name);
     } else if (
         primary != NULL && forecast->successor == 0 && ha->cluster.pause_index == 0 &&
         peers_find_closed(ha, forecast->primary, primary)) {
-        forecast->help = "let the replicas reach the port of the primary's PostgreSQL";
+        forecast->help = "make the primary's PostgreSQL port reachable from the replicas";
     }
     /* Nothing may advise to end the pause of an operation. */
     for (uint32_t i = 0; i <= view->sites.count && view->operation.kind[0] != '\0'; i++) {
         forecast = i == 0 ? &view->forecast : &view->sites.sites[i - 1].forecast;
         if (forecast->state == FORECAST_NONE && ha->cluster.pause_index != 0) {
-            forecast->help = "let the command that holds the pause end";
+            forecast->help = "finish the command that paused the cluster";
         }
     }
 }

@@ -48,11 +48,10 @@ static const char *remedy(uint32_t code)
     if (code == CODE_FULL) {
         return "remove another one first: " CTL_NAME " member remove NAME";
     }
-    return code == CODE_TOO_OLD ? "install the version that the other nodes have"
-                                : "give this node its own in its settings and restart its daemon, "
-                                  "or, if it replaces "
-                                  "that member, remove the old one first: " CTL_NAME
-                                  " member remove NAME";
+    return code == CODE_TOO_OLD
+               ? "install the version that the other nodes have"
+               : "set a unique one in this node's settings and restart its daemon, or, if it "
+                 "replaces that member, remove the old one first: " CTL_NAME " member remove NAME";
 }
 
 static void note_refusal(struct ha *ha, uint64_t leader, uint32_t code, const char *text)
@@ -105,7 +104,7 @@ bool admission_refuses(struct ha *ha, uint64_t node, const uint64_t claims[CLUST
         return false;
     }
     text_print(
-        text, sizeof text, "its %s is that of member \"%s\"", cluster_claim_name(which),
+        text, sizeof text, "its %s is already used by member \"%s\"", cluster_claim_name(which),
         rival->name);
     tell(ha, node, CODE_TAKEN, text);
     return true;
@@ -118,7 +117,7 @@ bool admission_is_too_old(struct ha *ha, uint64_t node)
     const bool is_too_old = is_new && status != NULL && product_is_too_old(status->version);
 
     if (is_too_old) {
-        tell(ha, node, CODE_TOO_OLD, "it runs an older version than this cluster needs");
+        tell(ha, node, CODE_TOO_OLD, "it runs an older version than this cluster requires");
     }
     return is_too_old;
 }

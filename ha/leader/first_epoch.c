@@ -48,7 +48,7 @@ static const char *why_no_initdb(const struct ha *ha, uint64_t node)
         return choose_why_not_text(CHOOSE_WITNESS);
     }
     if (!status->can_bootstrap) {
-        return "has no section bootstrap in its settings";
+        return "has no bootstrap section in its settings";
     }
     if (status->nofailover) {
         return choose_why_not_text(CHOOSE_NOFAILOVER);
@@ -57,7 +57,7 @@ static const char *why_no_initdb(const struct ha *ha, uint64_t node)
         return choose_why_not_text(CHOOSE_WATCHDOG);
     }
     if (has_failed(status)) {
-        return "tried and failed, and tries again after 10 s";
+        return "tried and failed, and retries after 10 s";
     }
     /* What an initdb has left that failed or was cut off is no data. */
     return status->data == PG_DATA_EMPTY || status->data == PG_DATA_PARTIAL
@@ -108,7 +108,7 @@ static void explain_no_initdb(struct ha *ha)
         text_addf(&text, "correct this: %s", why_failed);
     } else {
         text_add(
-            &text, "start a node that has an empty data directory and a section bootstrap in its "
+            &text, "start a node that has an empty data directory and a bootstrap section in its "
                    "settings");
     }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
@@ -135,8 +135,8 @@ static void initialise(struct ha *ha)
     if (cluster->init_node != 0 && !failed && !gone) {
         text_print(
             reason, sizeof reason,
-            "start \"%s\", which was to initialise the cluster, or wait a minute for another "
-            "node",
+            "start \"%s\", which was chosen to initialize the cluster, or wait a minute for "
+            "another node",
             ha_name(ha, cluster->init_node));
         leader_say_no_grant(ha, heard ? "" : reason); /* A node that is heard is at work. */
         return;
@@ -191,9 +191,9 @@ static void find_untold_primary(const struct ha *ha, bool writable_known, char *
         if (status->run != PG_RUN_STOPPED && !status->writable && !status->in_recovery) {
             text_print(
                 reason, size,
-                "PostgreSQL of \"%s\" does not tell whether it is writable: it may still be "
-                "starting; if this lasts, look at its log, and check "
-                "postgresql.authentication.superuser there",
+                "PostgreSQL on \"%s\" does not report whether it is writable: it may still be "
+                "starting; if this persists, check its log and postgresql.authentication.superuser "
+                "there",
                 ha_name(ha, node));
             return; /* Perhaps the one that others stream from. */
         }
@@ -235,7 +235,7 @@ void first_epoch_tick(struct ha *ha)
             leader_say_no_grant(ha, reason);
         }
     } else if (writable != 0) {
-        leader_revoke(ha, "first start: it was running as the primary already");
+        leader_revoke(ha, "first start: it was already running as the primary");
     } else if (data) {
         leader_revoke(
             ha,
@@ -303,7 +303,7 @@ uint64_t first_epoch_find_primary(const struct ha *ha)
 bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size)
 {
     static const char what[] =
-        "that node may be the last primary, and has not told yet where its WAL ends";
+        "that node may be the last primary, and has not reported yet where its WAL ends";
     /* The cluster has made these data itself, from a backup. As for initdb a majority is enough. */
     const bool is_new =
         ha->cluster.init_node != 0 && find_pledge(ha, ha->cluster.init_node) != NULL;
@@ -317,13 +317,13 @@ bool first_epoch_misses_primary(const struct ha *ha, char *reason, size_t size)
 
         if (!ha_is_witness(ha, node) && !has_none && find_pledge(ha, node) == NULL) {
             text_print(
-                reason, size, "%s \"%s\", or name a candidate in a failover: %s",
-                status == NULL ? "start" : "look at the log of", ha_name(ha, node), what);
+                reason, size, "%s \"%s\", or run a failover with a candidate: %s",
+                status == NULL ? "start" : "check the log of", ha_name(ha, node), what);
             return true;
         }
     }
     text_print(
-        reason, size, "start the daemon at %s, or name a candidate in a failover: %s",
+        reason, size, "start the daemon at %s, or run a failover with a candidate: %s",
         ha->raft.missing_partner, what);
     return !is_new && ha->raft.missing_partner[0] != '\0';
 }

@@ -62,12 +62,11 @@ static void add_what_helps(
         !are_others_heard(ha, served == NULL ? 0 : served->node)) {
         text_addf(text, "%s: ", choose_why_not_help(nearest->why_not));
     } else if (ahead != NULL && ahead->pledged && (ahead->watchdog_failed || ahead->failed)) {
-        text_addf(text, "repair \"%s\", which has the most WAL: ", ha_name(ha, ahead->node));
+        text_addf(text, "fix \"%s\", which has the most WAL: ", ha_name(ha, ahead->node));
     } else if (ahead != NULL && ahead->pledged) {
-        text_addf(
-            text, "name \"%s\", which has the most WAL, in a failover: ", ha_name(ha, ahead->node));
+        text_addf(text, "fail over to \"%s\", which has the most WAL: ", ha_name(ha, ahead->node));
     } else {
-        text_add(text, "name a candidate in a failover: ");
+        text_add(text, "run a failover with a candidate: ");
     }
 }
 
@@ -125,7 +124,7 @@ static void explain_no_majority(struct ha *ha)
         if (ha->raft.members[i].voter && ha_fresh_status(ha, node) == NULL) {
             text_addf(
                 &text, "%s\"%s\"",
-                missing++ == 0 ? ": start these nodes, or repair the network to them: " : ", ",
+                missing++ == 0 ? ": start these nodes, or fix the network to them: " : ", ",
                 ha_name(ha, node));
         }
     }
@@ -175,14 +174,14 @@ static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *re
         command.cover = CLUSTER_COVER_NONE; /* Each proof rests on positions. */
         text_print(
             command.proof, sizeof command.proof,
-            WORDS_PROOF_NONE "\"%s\" has other WAL than \"%s\", because a primary had lost some",
+            WORDS_PROOF_NONE "\"%s\" has different WAL than \"%s\", because a primary lost some",
             ha_name(ha, node), ha->cluster.served.name);
     }
     if (leader_propose(ha, &command)) {
         leader_say_no_grant(ha, "");
         ha_note(
             ha, HA_NOTE_CHOSEN, command.epoch, node,
-            "\"%s\"%s, marker %llu, timeline %u, lsn %llu: %s", ha_name(ha, node),
+            "\"%s\"%s, WAL epoch %llu, timeline %u, lsn %llu: %s", ha_name(ha, node),
             command.fenced   ? " (fenced)"
             : command.proven ? " (proven)"
                              : "",
@@ -377,10 +376,10 @@ static bool grant_old_again(struct ha *ha)
     }
     grant(
         ha, last->node, BASIS_TIME,
-        runs_unguarded ? "the primary keeps running: it was without automatic fencing for a while, "
-                         "which is now on again"
-        : is_suspended(old) ? "the primary was suspended, and goes on"
-                            : "the primary still serves");
+        runs_unguarded ? "the primary keeps running: its automatic fencing was off for a while, "
+                         "and is now on again"
+        : is_suspended(old) ? "the primary was suspended, and continues"
+                            : "the primary is still serving");
     return true;
 }
 
@@ -533,8 +532,7 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
     if (silent != 0) {
         text_print(
             reason, sizeof reason,
-            "start the daemon of \"%s\", or repair the network to it: it has the running "
-            "primary",
+            "start the daemon of \"%s\", or fix the network to it: the primary is running there",
             ha_name(ha, silent));
         leader_say_no_grant(ha, reason);
         return;
@@ -558,7 +556,7 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
     if (unguarded != 0) {
         text_print(
             reason, sizeof reason,
-            "start the daemon of \"%s\", or stop its PostgreSQL: it may still take writes, and "
+            "start the daemon of \"%s\", or stop its PostgreSQL: it may still accept writes, and "
             "nothing there can fence it",
             ha_name(ha, unguarded));
         leader_say_no_grant(ha, reason);

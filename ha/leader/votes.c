@@ -214,7 +214,7 @@ static void give_vote(struct ha *ha, uint64_t node, bool is_absent)
         ha->update->promotes_absent = is_absent;
         ha_note(
             ha, HA_NOTE_MEMBER_CHANGE, 0, node,
-            is_absent ? "\"%s\" is away, and gets its vote back because a majority is there"
+            is_absent ? "\"%s\" is down, but gets its vote back because a majority is running"
                       : "\"%s\" has caught up and gets a vote",
             ha_name(ha, node));
     }

@@ -53,7 +53,7 @@ static void hand_over(
     /* Whoever gets it has all that the old primary had, and that one had all that counts. */
     command.proven = !command.fenced;
     if (command.proven && !sync_may_be_proven(ha, &command.sync)) {
-        leader_revoke(ha, "a lease of the primary before may still run");
+        leader_revoke(ha, "the previous primary's lease may still be valid");
         return;
     }
     if (leader_propose(ha, &command)) {
@@ -135,9 +135,9 @@ static const char *why_handed_over(const struct ha *ha, const struct ha_status *
         return old->leaving                ? "the primary's daemon was stopped"
                : old->why_unfit[0] != '\0' ? old->why_unfit
                                            : "the primary was stopped, and is not fit to be the "
-                                             "primary again: look at its log";
+                                             "primary again: check its log";
     }
-    return ha->cluster.request.kind == CLUSTER_REQUEST_FAILOVER ? "failover asked for"
+    return ha->cluster.request.kind == CLUSTER_REQUEST_FAILOVER ? "failover requested"
                                                                 : "switchover";
 }
 
@@ -165,7 +165,7 @@ static void break_off(struct ha *ha, const struct ha_stopped *stopped)
 
     text_init(&text, reason, sizeof reason);
     text_add(
-        &text, request_is_due(ha) ? "broken off, no candidate got all WAL in time"
+        &text, request_is_due(ha) ? "aborted, no candidate received all WAL in time"
                                   : "starting it again on the same node, no other has all WAL");
     if (request_is_due(ha) &&
         request_judge(ha, &ha->cluster.request, why, sizeof why) != CHOOSE_ELIGIBLE) {
@@ -179,7 +179,7 @@ static void start_in_place(struct ha *ha, const struct ha_stopped *stopped, cons
     char reason[CLUSTER_REASON_SIZE];
 
     text_print(
-        reason, sizeof reason, "PostgreSQL ended; starting it again on the same node, because %s",
+        reason, sizeof reason, "PostgreSQL exited; restarting it on the same node, because %s",
         why);
     hand_over(ha, ha->cluster.last.node, stopped, reason);
 }
@@ -233,7 +233,7 @@ static void after_planned_stop(
             ha, ha->cluster.last.node, stopped,
             ha_is_changing_kind(ha) ? "the cluster becomes a standby cluster"
             : request_is_due(ha) ? "the primary was being restarted, so the switchover or failover "
-                                   "was not carried out: ask again"
+                                   "was not carried out: retry it"
                                  : "restart");
         return;
     }
@@ -279,7 +279,7 @@ static void describe_end(const struct ha *ha, bool heard, char why[END_SIZE])
     } else {
         text_copy_cut(
             why, END_SIZE,
-            heard ? "PostgreSQL of the primary died"
+            heard ? "PostgreSQL on the primary died"
                   : "the primary stopped, and then its node became unreachable");
     }
 }
@@ -434,14 +434,14 @@ static void after_death(struct ha *ha, const struct ha_stopped *stopped)
 
     describe_end(ha, heard, why);
     if (!leader_may_hand_over(ha)) {
-        leader_revoke(ha, "PostgreSQL of the node that was chosen first died before it served");
+        leader_revoke(ha, "PostgreSQL on the node that was chosen first died before it served");
     } else if (complete != 0 && !is_outrun) {
         text_print(reason, sizeof reason, "%s; a standby has all WAL", why);
         if (!awaits_quicker(ha, complete, since_ms) && !awaits_preferred(ha, complete, since_ms)) {
             hand_over(ha, complete, stopped, reason);
         }
     } else if (ha_known_status(ha, ha->cluster.last.node)->was_reset) {
-        leader_revoke(ha, "somebody has run pg_resetwal on the last primary");
+        leader_revoke(ha, "pg_resetwal was run on the last primary");
     } else if (files == FILES_OLD) {
         leader_revoke(
             ha, has_lost_wal && !candidates_outrun(ha, ha->cluster.last.node, stopped->end)
@@ -600,7 +600,7 @@ void watch_primary_tick(struct ha *ha)
             ha->leader.handover_ms = ha->now_ms;
         }
         if (wal_loss_is_overruled(ha)) {
-            leader_revoke(ha, "failover asked for, because a primary had lost WAL");
+            leader_revoke(ha, "failover requested, because a primary had lost WAL");
         } else if (
             leader_stopped_as_planned(ha) && leader_may_hand_over(ha) &&
             leader_why_unfit(ha) == NULL && !grantee->lost_wal) {
@@ -624,7 +624,7 @@ void watch_primary_tick(struct ha *ha)
     if (cluster->phase == CLUSTER_SERVING && runs_unguarded(ha)) {
         leader_revoke(
             ha, "the change was needed because the primary had no automatic fencing, as after a "
-                "start by hand");
+                "manual start");
         return;
     }
     /* It is granted again and keeps its sessions. Its files then have an epoch of the new era, so
@@ -634,12 +634,12 @@ void watch_primary_tick(struct ha *ha)
         return;
     }
     if (cluster->pause_index != 0 && pause_is_overruled(ha)) {
-        leader_revoke(ha, "failover asked for, and the primary of the paused cluster is lost");
+        leader_revoke(ha, "failover requested, and the primary of the paused cluster is lost");
         return;
     }
     if (never_begins_to_serve(ha)) {
         leader_revoke(
-            ha, "the node that was chosen first could not take over: look at the disk of its "
+            ha, "the node that was chosen first could not take over: check the disk of its "
                 "raft.data_dir");
         return;
     }

@@ -71,7 +71,7 @@ void cascade_collect(const struct ha *ha, struct findings *found)
     if (name[0] != '\0' && (above == NULL || above->witness)) {
         findings_add(
             found, FINDING_UPSTREAM_UNKNOWN, name,
-            above == NULL ? "which is no member" : "which is a witness");
+            above == NULL ? "which is not a member" : "which is a witness");
     } else if (name[0] != '\0' && is_in_circle(ha, above)) {
         findings_add(found, FINDING_UPSTREAM_UNKNOWN, name, "and these tags form a loop");
     }

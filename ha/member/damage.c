@@ -62,7 +62,7 @@ static void explain(struct ha *ha)
     }
     if (ha->facts.files_at_fault) {
         help = damage_is_found(ha) && ha->dynamic.clone_without_wal
-                   ? "; it waits to be cloned"
+                   ? "; it is waiting to be cloned"
                    : "; `pgbatonctl reinit` rebuilds it";
     }
     text_print(ha->why_failed, sizeof ha->why_failed, "%s%s", ha->facts.why_ended, help);

@@ -85,7 +85,7 @@ static const char *why_refused(const struct ha *ha)
         return datadir_explain(ha, outdated);
     }
     if (postgres_marker(ha) < grant->parent) {
-        return "it lacks the WAL that the last primary wrote";
+        return "it is missing WAL that the last primary wrote";
     }
     if (facts->run == PG_RUN_STOPPED) {
         end = &facts->wal_end; /* Not known: it is before it has replayed. */
@@ -239,7 +239,7 @@ static void prepare(struct ha *ha)
     }
     if (facts->run == PG_RUN_STOPPED && may_have_written(ha)) {
         postgres_refuse_grant(
-            ha, epoch, "its promotion was interrupted, so the choice is made again");
+            ha, epoch, "its promotion was interrupted, so a primary is chosen again");
         ha->grant.tries_again = true;
         return;
     }
@@ -300,7 +300,7 @@ void grantee_press_stop(struct ha *ha)
             ha,
             (struct pg_action){
                 .kind = PG_ACTION_STOP, .epoch = ha->cluster.epoch, .stop = PG_STOP_IMMEDIATE},
-            "the fast stop takes too long");
+            "the fast shutdown is taking too long");
     }
 }
 
@@ -328,7 +328,7 @@ static void serve(struct ha *ha)
     if (facts->writable_start && facts->start_epoch != epoch) {
         /* Started under a grant that was given up: not ours to serve with. */
         action_stop_server(
-            ha, PG_STOP_KILL, "it was started for an earlier promotion, which was called off");
+            ha, PG_STOP_KILL, "it was started for an earlier promotion, which was cancelled");
         return;
     }
     remedy = unfit_choose_remedy(ha);
@@ -360,7 +360,7 @@ void grantee_plan(struct ha *ha)
     }
     if (cannot_be_killed(ha)) {
         postgres_give_up_grant(
-            ha, ha->cluster.epoch, "its processes do not end when they are killed");
+            ha, ha->cluster.epoch, "its processes do not exit when they are killed");
     }
     if (ha->facts.run == PG_RUN_DYING) {
         action_stop_server(

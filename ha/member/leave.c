@@ -25,7 +25,7 @@ void leave_ask(struct ha *ha)
     if (!ha->leaving) {
         ha->leaving = true;
         ha->leaving_ms = ha->now_ms;
-        ha_note(ha, HA_NOTE_LEAVING, ha->cluster.epoch, ha->self, "asked to stop");
+        ha_note(ha, HA_NOTE_LEAVING, ha->cluster.epoch, ha->self, "stop requested");
     }
     ha->leaves_at_once = ha->leaves_at_once || time_since(ha->now_ms, ha->leaving_ms) >= ECHO_MS;
 }
@@ -206,7 +206,7 @@ void leave_plan(struct ha *ha)
     } else if (!leave->may_go && waits_in_vain(ha)) {
         ha_note(
             ha, HA_NOTE_LEAVING, ha->cluster.epoch, ha->self,
-            "no primary has released this node in time, so it keeps its vote while it is down");
+            "no primary released this node in time, so it keeps its vote while it is down");
         leave->may_go = true;
     }
     /* Its next daemon is to know whether it has a vote. */

@@ -335,7 +335,7 @@ static void look_at_schedule(struct ha *ha)
         return;
     }
     if (replaced) {
-        why = "PostgreSQL was already started again";
+        why = "PostgreSQL was already restarted";
     } else if (
         time_since(ha->wall_ms, restart->at_wall_ms) > SCHEDULE_LATE_MS ||
         (ha->restart.is_inherited &&
@@ -379,8 +379,8 @@ static void restart_restored(struct ha *ha)
         last->served_at.timeline != 0 && facts->position.timeline != last->served_at.timeline) {
         ha_note(
             ha, HA_NOTE_REQUEST, last->epoch, ha->self,
-            "somebody has restored a backup on the primary, so it is restarted, and the replicas "
-            "are rewound or cloned");
+            "a backup was restored on the primary, so it is restarted, and the replicas are "
+            "rewound or cloned");
         begin_restart(ha, &(struct ha_restart){.timeout_ms = 0}, 0);
     }
 }
@@ -394,7 +394,7 @@ static void make_way_for_reinit(struct ha *ha)
             ha,
             (struct pg_action){
                 .kind = PG_ACTION_STOP, .epoch = ha->cluster.epoch, .stop = PG_STOP_KILL},
-            "to rebuild this replica at once");
+            "to rebuild this replica immediately");
     }
     ha->reinit.forced = false;
 }

@@ -114,7 +114,7 @@ bool overdue_gives_up(struct ha *ha)
                          !postgres_needs_bootstrap(ha);
 
     if (!is_late && has_lost_race(ha, granted_for_ms)) {
-        give_up(ha, "its recovery takes long, and a replica with all WAL is ready");
+        give_up(ha, "its recovery is slow, and a replica with all WAL is ready");
         /* If it has written anything by now, the leader is to wait for its pledge. */
         ha->grant.tries_again = true;
     } else if (is_late && stands_still(ha)) {

@@ -53,15 +53,15 @@ static bool cannot_be_armed(const struct ha *ha)
 static const char *why_take_back(const struct ha *ha)
 {
     if (ha->stopped.epoch == ha->cluster.epoch) {
-        return "it had ended before the pause"; /* Rule 14: that was said, and stays true. */
+        return "it had exited before the pause"; /* Rule 14: that was said, and stays true. */
     }
     if (!ha->dynamic.pause) {
-        return "the pause ends";
+        return "the pause is ending";
     }
     /* A node that gets no WAL from here any more is no successor for a planned change. */
     if (ha->facts.run == PG_RUN_STOPPED && request_named(ha) != 0 &&
         request_named(ha) != ha->self) {
-        return "failover asked for";
+        return "failover requested";
     }
     return ha->leaving ? NULL : planned_why_stop(ha);
 }
@@ -111,8 +111,8 @@ static void plan_primary(struct ha *ha)
     if (runs && ha->stopped.epoch == ha->cluster.epoch) {
         action_stop_server(
             ha, PG_STOP_KILL,
-            "somebody started it again during the pause, while a change or a restart of the "
-            "primary was under way");
+            "it was started manually during the pause, while a change or a restart of the primary "
+            "was in progress");
         return;
     }
     /* The data directory has the record of this pause, and a restore may have moved it away. After
@@ -124,7 +124,7 @@ static void plan_primary(struct ha *ha)
     if (unguarded_runs(ha) || (why == NULL && facts->free_pause != ha->cluster.pause_index)) {
         begin(
             ha, (struct pg_action){.kind = PG_ACTION_FREE, .epoch = ha->cluster.epoch},
-            why == NULL ? "the cluster is paused" : "somebody has started it in the pause");
+            why == NULL ? "the cluster is paused" : "it was started manually during the pause");
     } else if (why == NULL) {
         return;
     } else if (runs && is_no_primary(ha)) {
@@ -132,7 +132,7 @@ static void plan_primary(struct ha *ha)
     } else if (cannot_be_armed(ha)) {
         action_stop_server(
             ha, PG_STOP_FAST,
-            "only a restart turns its automatic fencing on again after the maintenance mode");
+            "a restart is required to enable its automatic fencing again after maintenance mode");
     } else if (!runs) {
         begin(ha, (struct pg_action){.kind = PG_ACTION_TAKE_BACK, .epoch = ha->cluster.epoch}, why);
     } else if (grantee_has_lease(ha)) {

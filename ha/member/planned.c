@@ -199,7 +199,7 @@ void planned_call_off(struct ha *ha)
 {
     /* A candidate that only lags may be fit again in a moment. */
     if (ha->action.kind == PG_ACTION_PREPARE_STOP && (!request_is_due(ha) || is_for_nobody(ha))) {
-        call_off(ha, "the stop is not wanted any more, or its candidate is gone");
+        call_off(ha, "the stop is no longer needed, or its candidate is gone");
     }
     if (!request_is_due(ha) && ha->actions.failed_kind == PG_ACTION_PREPARE_STOP) {
         ha->actions.failed_kind = PG_ACTION_NONE; /* That says nothing against the next request. */
@@ -209,10 +209,10 @@ void planned_call_off(struct ha *ha)
 const char *planned_why_stop(const struct ha *ha)
 {
     if (ha_is_changing_kind(ha)) {
-        return "the cluster is to follow another one";
+        return "the cluster becomes a standby cluster";
     }
     if (wal_loss_is_overruled(ha)) {
-        return "failover asked for";
+        return "failover requested";
     }
     if (request_may_begin(ha)) {
         return "switchover";

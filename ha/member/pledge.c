@@ -195,7 +195,7 @@ static void pledge(struct ha *ha)
         action_start(
             ha,
             (struct pg_action){.kind = PG_ACTION_CUT, .epoch = ha->cluster.epoch, .hurries = true},
-            "nobody can be primary, and recovery_min_apply_delay would keep it so");
+            "no node can be primary, and recovery_min_apply_delay would prolong that");
     }
 }
 
@@ -226,7 +226,7 @@ static void restore_backup(struct ha *ha)
                            },
             .system_identifier = ha->cluster.system_identifier,
     },
-        "no data yet and no primary, from a backup");
+        "no data yet and no primary, so from a backup");
 }
 
 void pledge_plan(struct ha *ha)

@@ -345,7 +345,7 @@ static void stop_harder(struct ha *ha, const struct pg_action *failed)
             ha,
             (struct pg_action){
                 .kind = PG_ACTION_STOP, .epoch = failed->epoch, .stop = PG_STOP_IMMEDIATE},
-            "the fast stop failed");
+            "the fast shutdown failed");
     }
 }
 
@@ -535,7 +535,8 @@ static void report_stopped(struct ha *ha)
         if (!stopped->planned && ha->grant.ready_epoch == last->epoch &&
             facts->guard_fenced < last->epoch && !stay_is_by_hand(ha)) {
             ha_note(
-                ha, HA_NOTE_PG_DIED, last->epoch, ha->self, "no writable process of it is left");
+                ha, HA_NOTE_PG_DIED, last->epoch, ha->self,
+                "none of its processes that could write is left");
             ha->unfit.died_epoch = last->epoch;
         }
     }
@@ -646,8 +647,8 @@ static bool belongs_to_no_cluster(const struct ha *ha)
  * for a script or for the guard, and clients write meanwhile. */
 static void end_overtaken(struct ha *ha)
 {
-    const char *why = belongs_to_no_cluster(ha) ? "the cluster went on without this node, which is "
-                                                  "no member any more and must not take writes"
+    const char *why = belongs_to_no_cluster(ha) ? "the cluster continued without this node, which "
+                                                  "is no longer a member and must not accept writes"
                                                 : standstill_why_stop(ha);
     const bool is_killed = ha->action.kind == PG_ACTION_STOP && ha->action.stop == PG_STOP_KILL;
 
@@ -684,7 +685,7 @@ static bool replaces_foreign(struct ha *ha)
             ha,
             (struct pg_action){
                 .kind = PG_ACTION_STOP, .epoch = ha->cluster.epoch, .stop = PG_STOP_FAST},
-            "somebody else has started it");
+            "it was started outside of pgbaton");
     }
     return true;
 }

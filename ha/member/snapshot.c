@@ -132,7 +132,8 @@ bool snapshot_holds_back(struct ha *ha)
         return false;
     }
     if (action.upstream.node != 0 || upstream_find(ha, &action.upstream)) {
-        action_start(ha, action, "it was the primary, and its WAL has to be what the others have");
+        action_start(
+            ha, action, "it was the primary, and its WAL must match that of the other nodes");
     }
     return true;
 }

@@ -168,7 +168,7 @@ const char *space_why_kept(const struct ha *ha)
         return "it is a delayed replica";
     }
     if (facts->run == PG_RUN_UP && (facts->replay_paused || facts->replay_conflicts)) {
-        return "its replay is paused, or waits for a query";
+        return "its replay is paused, or blocked by a query";
     }
     if (!runs_undamaged(ha, cluster_grantee(&ha->cluster))) {
         return "no primary with undamaged data is running";

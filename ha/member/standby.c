@@ -26,8 +26,7 @@
 
 #define STALLED_COPY_MS 10000 /* A copy of the other site that has not moved for this long. */
 
-#define LESS_WAL \
-    "it has less WAL than it had, as after a return to a snapshot or a fault of its disk"
+#define LESS_WAL "it has less WAL than it had, as after a revert to a snapshot or a disk fault"
 
 void standby_start(struct ha *ha, const struct pg_upstream *primary, const char *why)
 {
@@ -190,7 +189,7 @@ static void explain_diverged(struct ha *ha)
     const char *reason = datadir_explain(ha, FLAW_TORN | FLAW_ACROSS_TEAR);
     /* A standby leader cannot be asked to rebuild itself. */
     const char *help = ha_is_mine(ha)
-                           ? "set remove_data_directory_on_diverged_timelines to copy it anew"
+                           ? "set remove_data_directory_on_diverged_timelines to clone it again"
                            : "`pgbatonctl reinit` would rebuild the node";
     const char *what = "its WAL diverged";
     char why[PG_TEXT_SIZE];
@@ -199,10 +198,10 @@ static void explain_diverged(struct ha *ha)
         what = LESS_WAL;
         reason = "its tables may have changes from the lost WAL";
     } else if (reason == NULL && rejoin_is_of_other_era(&ha->cluster, &ha->facts.record)) {
-        reason = "it may have commits that a `failover` or `recover` without a quorum gave up";
+        reason = "it may have commits that a `failover` or `recover` without a quorum discarded";
     } else if (reason == NULL) {
         reason = has_rewind_failed(ha)       ? ha->done.why_no_rewind
-                 : ha->dynamic.use_pg_rewind ? "pg_rewind could not tell where it diverged"
+                 : ha->dynamic.use_pg_rewind ? "pg_rewind could not find where it diverged"
                                              : "use_pg_rewind is off";
     }
     text_print(why, sizeof why, "%s; %s: %s", what, help, reason);
@@ -239,8 +238,8 @@ static void note_diverged(struct ha *ha, const char *remedy)
     const struct pg_facts *facts = &ha->facts;
 
     ha_note(
-        ha, HA_NOTE_DIVERGED, ha->cluster.epoch, ha->cluster.last.node, "marker %llu, lsn %llu: %s",
-        (unsigned long long)facts->record.marker_epoch,
+        ha, HA_NOTE_DIVERGED, ha->cluster.epoch, ha->cluster.last.node,
+        "WAL epoch %llu, lsn %llu: %s", (unsigned long long)facts->record.marker_epoch,
         (unsigned long long)(facts->run == PG_RUN_STOPPED ? facts->wal_end.lsn : facts->position.lsn),
         remedy);
 }
@@ -346,7 +345,7 @@ static bool may_reinit(const struct ha *ha)
 static const char *why_clone(const struct ha *ha)
 {
     if (may_reinit(ha)) {
-        return "asked for";
+        return "requested";
     }
     if (ha->facts.data == PG_DATA_EMPTY || ha->facts.data == PG_DATA_PARTIAL) {
         return "no data yet";
@@ -411,7 +410,7 @@ static void stay_apart(struct ha *ha)
             ha, (struct pg_action){.kind = PG_ACTION_CUT},
             wal_loss_holds(ha)
                 ? "a primary has lost WAL"
-                : "the primary was stopped in a pause, and its WAL is checked first");
+                : "the primary was stopped during a pause, and its WAL is checked first");
     } else if (
         facts->run == PG_RUN_STOPPED && postgres_is_measured(ha) && wal_loss_holds(ha) &&
         !datadir_has(ha, FLAW_RESET)) {
@@ -536,7 +535,7 @@ static void drop_stranded(struct ha *ha)
     if (copies && cluster_grantee(&ha->cluster) != source && !is_replica_there(ha, source) &&
         time_since(ha->now_ms, ha->log.phase_since_ms) > STRANDED_MS) {
         action_stop_server(
-            ha, PG_STOP_KILL, "the node from which it copies is gone, or is no longer primary");
+            ha, PG_STOP_KILL, "its clone source is gone, or is no longer the primary");
     } else if (
         ha->action.kind == PG_ACTION_CLONE && ha->action.upstream.remote &&
         !ha->dynamic.standby_cluster &&
@@ -544,7 +543,7 @@ static void drop_stranded(struct ha *ha)
             STALLED_COPY_MS) {
         action_stop_server(
             ha, PG_STOP_KILL,
-            "its clone from the other cluster made no progress, and is given up because this "
+            "its clone from the other cluster made no progress, and is aborted because this "
             "cluster was promoted");
     }
 }

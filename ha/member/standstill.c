@@ -35,7 +35,7 @@ void standstill_watch_clocks(struct ha *ha)
     ha->holder.next_send_ms = ha->now_ms;
     ha_note(
         ha, HA_NOTE_LEASE_IN_DOUBT, ha->holder.epoch, ha->self,
-        "the wall clock jumped ahead by %llu ms: somebody set it, or this machine was paused",
+        "the wall clock jumped ahead by %llu ms: the clock was set, or this machine was paused",
         (unsigned long long)jump_ms);
 }
 

@@ -123,15 +123,16 @@ const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
     }
     if (facts->record.kept_epoch != 0 && facts->record.kept_epoch == facts->record.marker_epoch &&
         facts->data != PG_DATA_PARTIAL) {
-        return "it may have the only copy of commits that the primary has lost to a snapshot: copy "
-               "its data directory, and then run `" WORDS_REINIT "`";
+        return "it may have the only copy of commits that the primary lost in a revert to a "
+               "snapshot: copy its data directory, and then run `" WORDS_REINIT "`";
     }
     if (ha->dynamic.pause && ha->dynamic.operation.kind[0] != '\0') {
-        return "it cannot follow the primary until the command that holds the pause has ended";
+        return "it cannot follow the primary until the command that paused the cluster has "
+               "finished";
     }
     if (ha->dynamic.pause) {
-        return "it cannot follow the primary, and nothing rebuilds it in a pause: run `" CTL_NAME
-               " resume` or `" WORDS_REINIT "`";
+        return "it cannot follow the primary, and is not rebuilt while the cluster is paused: run "
+               "`" CTL_NAME " resume` or `" WORDS_REINIT "`";
     }
     return kind == PG_ACTION_CLONE && facts->why_not_kept[0] != '\0' &&
                    facts->data != PG_DATA_PARTIAL && !supply_has_spare_copies(ha)
@@ -187,10 +188,11 @@ static void explain(struct ha *ha)
     } else if (pause_left_ms(ha) > 0) {
         text_addf(
             &text,
-            "it was cloned a short time ago, so it waits up to %u min, or for `pgbatonctl reinit`",
+            "it was cloned recently, so the next clone is delayed by up to %u min, unless you run "
+            "`pgbatonctl reinit`",
             (unsigned)((pause_left_ms(ha) - 1) / MINUTE_MS + 1));
     } else {
-        text_add(&text, "it waits to be cloned");
+        text_add(&text, "it is waiting to be cloned");
     }
 }
 

@@ -59,14 +59,14 @@ static struct verdict why_not_held(const struct ha *ha)
     }
     if (!outage_may_suspend(ha)) {
         return stopped_because(
-            "no majority has confirmed it as the primary, and it cannot be kept frozen instead, "
-            "because retry_timeout is 0 or a voter has never been heard");
+            "no majority confirmed it as the primary, and it cannot be kept frozen instead, "
+            "because retry_timeout is 0 or a voter has never been reachable");
     }
     if (facts->freeze.is_frozen &&
         time_since(ha->now_ms, facts->freeze.since_ms) >= ha->dynamic.retry_timeout_ms) {
         return (struct verdict){
             .end = HA_SUSPENSION_TIMED_OUT,
-            .why = "no majority has answered within retry_timeout",
+            .why = "no majority responded within retry_timeout",
         };
     }
     if (ha->leaving || ha->grant.stopping_epoch == facts->start_epoch) {
@@ -96,9 +96,9 @@ static void note_begin(struct ha *ha)
     report->by_clock = freeze->by_clock;
     ha_note(
         ha, HA_NOTE_SUSPENDED, report->epoch, ha->self,
-        "PostgreSQL is frozen, because %s; it goes on if a majority answers within %llu ms "
+        "PostgreSQL is frozen, because %s; it resumes if a majority responds within %llu ms "
         "(retry_timeout)",
-        freeze->by_clock ? "the wall clock has jumped" : "no majority has renewed its lease",
+        freeze->by_clock ? "the wall clock jumped" : "no majority renewed its lease",
         (unsigned long long)ha->dynamic.retry_timeout_ms);
 }
 

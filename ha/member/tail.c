@@ -96,6 +96,6 @@ bool tail_fetch(struct ha *ha)
     action.upstream.node = primary;
     text_copy_cut(action.upstream.name, sizeof action.upstream.name, ha_name(ha, primary));
     action_start(
-        ha, action, "PostgreSQL of the primary has ended, and this node lacks its last WAL");
+        ha, action, "PostgreSQL on the primary exited, and this node is missing its last WAL");
     return true;
 }

@@ -80,12 +80,12 @@ static const char *why_refusal_is_borne(const struct ha *ha)
     }
     if (ha->unfit.moved_ms != 0 &&
         time_since(ha->facts.unfit_since_ms, ha->unfit.moved_ms) < SAME_CAUSE_MS) {
-        return "a primary gave way less than an hour before, and the cause may be the same";
+        return "another primary stepped down less than an hour before, possibly for the same cause";
     }
     if (!candidates_have_replacement(ha)) {
         return "no other node may take over";
     }
-    return has_open_standby(ha) ? NULL : "the replicas keep clients out too";
+    return has_open_standby(ha) ? NULL : "the replicas also refuse clients";
 }
 
 bool unfit_restart_cures(const struct ha *ha)

@@ -88,6 +88,6 @@ void unguarded_tick(struct ha *ha)
         ((ha_settled(ha) && !unguarded_may_go_on(ha)) || has_waited_too_long(ha))) {
         action_stop_server(
             ha, PG_STOP_KILL,
-            "it took writes outside of pgbaton's control, which risks split brain");
+            "it accepted writes outside of pgbaton's control, which risks split brain");
     }
 }

@@ -220,7 +220,7 @@ static void follow_now(struct ha *ha, const struct pg_upstream *upstream)
     action_start(
         ha, action,
         upstream->remote       ? "standby cluster"
-        : upstream->is_standby ? "its tag replicatefrom"
+        : upstream->is_standby ? "its replicatefrom tag"
                                : "new primary");
 }
 

@@ -41,7 +41,7 @@ static void add_advice(const struct ha *ha, bool is_failover, struct text *out)
     const char *name;
 
     if (newest.best == NULL) {
-        text_add(out, "start a node that has data, because none of those that run has any");
+        text_add(out, "start a node that has data, because none of the running nodes has any");
         return;
     }
     name = newest.best->member.name;
@@ -50,10 +50,11 @@ static void add_advice(const struct ha *ha, bool is_failover, struct text *out)
     } else {
         text_addf(out, "run " RECOVER " on \"%s\"", name);
     }
-    text_addf(out, ", because \"%s\" has the newest data of the nodes that run", name);
+    text_addf(out, ", because \"%s\" has the newest data of the running nodes", name);
     if (newest.untold != NULL) {
         text_addf(
-            out, "; but \"%s\" has not told yet where its WAL ends, so wait for that if you can",
+            out,
+            "; but \"%s\" has not reported yet where its WAL ends, so wait for that if you can",
             newest.untold->member.name);
         /* A search that has failed is not repeated, and without a quorum no server is started. */
         if (newest.untold->run == PG_RUN_STOPPED) {
@@ -81,9 +82,9 @@ static void add_emptied_primary(const struct ha *ha, struct text *out)
     if (primary != 0) {
         text_addf(
             out,
-            ". The last primary \"%s\" runs without its Raft store, and is not compared. If it "
-            "still has its data, first read \"The last primary has lost its Raft store\" in "
-            "recover.md",
+            ". The last primary \"%s\" is running without its Raft store, so its data was not "
+            "compared. If it still has its data, first read \"The last primary has lost its Raft "
+            "store\" in recover.md",
             ha_name(ha, primary));
     }
 }
@@ -91,7 +92,7 @@ static void add_emptied_primary(const struct ha *ha, struct text *out)
 /* Ends where the command is to follow. */
 static void add_missing_votes(const struct ha *ha, struct text *out)
 {
-    text_add(out, "a majority of the members runs, but there is no quorum");
+    text_add(out, "a majority of the members is running, but there is no quorum");
     if (!leaderless_has_member_down(ha)) {
         text_add(out, ", because too many voters have lost their Raft store: ");
         return;
@@ -117,12 +118,13 @@ bool alone_explain_wait(const struct ha *ha, struct text *out)
         return true;
     }
     if (awaited != 0) {
-        text_add(out, "the cluster waits for the last primary");
+        text_add(out, "the cluster is waiting for the last primary");
         add_name(ha, awaited, out);
         text_addf(
             out,
-            ", which alone has a vote and may have the newest commits: start it; if it is lost, %s",
-            era_needs_failover(ha) ? "" : "start the other nodes that are left, or ");
+            ", which is the only voter and may have the newest commits: start it; if it is lost, "
+            "%s",
+            era_needs_failover(ha) ? "" : "start the remaining nodes, or ");
     } else if (!era_needs_failover(ha)) {
         return false;
     } else if (leaderless_waits_for_disks(ha)) {
@@ -167,15 +169,16 @@ void alone_explain_asking(const struct ha *ha, char *sentence, size_t size)
     text_init(&text, sentence, size);
     if (ha->alone.era_needs != 0) {
         text_add(
-            &text, "a `failover` or `recover` without a quorum is under way, and waits for the "
-                   "other members to join it; if this takes more than a minute, make sure that the "
-                   "last primary is off, and repeat that command");
+            &text, "a `failover` or `recover` without a quorum is in progress, and is waiting for "
+                   "the other members to join; if this takes more than a minute, make sure that "
+                   "the last primary is off, and repeat that command");
         return;
     }
     text_addf(
         &text,
-        "\"%s\" waits for a majority of the members, because they may have chosen another primary "
-        "while it was down. If they are lost for good, run " RECOVER " on it. Otherwise start",
+        "\"%s\" is waiting for a majority of the members, because they may have chosen another "
+        "primary while it was down. If they are permanently lost, run " RECOVER
+        " on it. Otherwise start",
         ha_name(ha, ha->self));
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         const struct ha_raft_member *member = &ha->raft.members[i];

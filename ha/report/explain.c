@@ -11,7 +11,7 @@
 #include "ha/report/leaderless.h"
 
 #define REGAIN_MAJORITY                                                                     \
-    "start the nodes that are down, or repair the network; if they are lost for good, see " \
+    "start the nodes that are down, or fix the network; if they are permanently lost, see " \
     "`" CTL_NAME " recover --help`"
 
 #define STEP_MS 10000
@@ -50,34 +50,34 @@ const char *explain_no_grant(const struct ha *ha, uint64_t now_ms)
         return "";
     }
     if (ha->settings.joins_only && ha->raft.member_count == 0) {
-        return "the cluster went on without the data of this node, so this node is out of date: "
-               "start the other nodes; if they are lost for good, run `" CTL_NAME
+        return "the cluster continued without the data of this node, so this node is out of date: "
+               "start the other nodes; if they are permanently lost, run `" CTL_NAME
                " recover --new-cluster --discard-newer-data`";
     }
     if (ha->raft.member_count == 0 && ha->raft.missing_partner[0] != '\0' &&
         ha->settings.waits_for_partners) {
-        return "this node has no Raft store, so it waits for all of its partners: start them, or "
-               "repair the network; if the missing ones are lost for good or have never run, run "
-               "`" CTL_NAME " recover --new-cluster`";
+        return "this node has no Raft store, so it is waiting for all of its partners: start them, "
+               "or fix the network; if the missing ones are permanently lost or have never run, "
+               "run `" CTL_NAME " recover --new-cluster`";
     }
     if (ha->raft.member_count == 0 && ha->facts.record.marker_epoch != 0) {
-        return "the Raft store of this node is empty, and no majority lets it in again: start the "
-               "nodes that are down; if most stores were lost, run \"" CTL_NAME
-               " recover\" on the node with the newest data that has its store; if all were, run "
-               "`" CTL_NAME " recover --new-cluster`";
+        return "the Raft store of this node is empty, and there is no majority to readmit it: "
+               "start the nodes that are down; if most stores were lost, run \"" CTL_NAME
+               " recover\" on the node with the newest data that still has its store; if all were "
+               "lost, run `" CTL_NAME " recover --new-cluster`";
     }
     if (are_stores_lost(ha)) {
-        return "the Raft stores of too many voters were lost or are old: run \"" CTL_NAME
+        return "the Raft stores of too many voters are lost or outdated: run \"" CTL_NAME
                " recover\" on the node with the newest data";
     }
     if (leaderless_has_majority(ha) && (era_is_electing(ha) || ha_some_epoch_served(ha))) {
-        return "a majority of the voters is connected, and is electing a leader: if this lasts, "
-               "look at the disks of their raft.data_dir, because each vote waits for one";
+        return "a majority of the voters is connected, and is electing a leader: if this persists, "
+               "check the disks of their raft.data_dir, because each vote waits for a disk write";
     }
     /* After `setup` or `join`. Nothing is lost, so `recover` would only make a second cluster. */
     if (!ha_some_epoch_served(ha) && ha->facts.record.marker_epoch == 0) {
         return "this node is new, and no majority of the voters is connected yet: start the other "
-               "nodes or let them join; if they run already, repair the network";
+               "nodes or let them join; if they are already running, fix the network";
     }
     if (ha->cluster.epoch == 0 && ha_some_epoch_served(ha)) {
         return "no majority of the voters is connected, so this node cannot list the members "
@@ -95,17 +95,18 @@ void explain_change(const struct ha *ha, bool has_leader, struct text *out)
     if (!has_leader) {
         text_add(
             out, era_is_electing(ha) ? "the voters are electing a leader"
-                                     : "this node has not heard a majority of the voters so far");
+                                     : "this node has not reached a majority of the voters yet");
         return;
     }
     switch (cluster->phase) {
     case CLUSTER_NONE:
         if (cluster->init_node != 0) {
-            text_addf(out, "\"%s\" makes the new cluster", ha_name(ha, cluster->init_node));
+            text_addf(
+                out, "\"%s\" is initializing the new cluster", ha_name(ha, cluster->init_node));
         } else {
             text_add(
-                out, "the cluster is new, and the nodes find out whether one of them has a "
-                     "database already; if this lasts, start all of them");
+                out, "the cluster is new, and the nodes are checking whether one of them already "
+                     "has a database; if this persists, start all of them");
         }
         return;
     case CLUSTER_REVOKED:
@@ -124,7 +125,7 @@ void explain_change(const struct ha *ha, bool has_leader, struct text *out)
         } else if (!cluster->last.standby && cluster->served.epoch != 0 && taken_ms >= STEP_MS) {
             text_addf(
                 out,
-                ", and has needed %llu s so far: look at its log; if it hangs, stop its daemon, or "
+                ", and has taken %llu s so far: check its log; if it is hung, stop its daemon, or "
                 "wait for primary_start_timeout",
                 (unsigned long long)(taken_ms / 1000));
         }

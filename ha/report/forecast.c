@@ -135,7 +135,8 @@ static const char *explain_votes(
     const struct ha *ha, const char *site, const struct forecast *forecast, struct text *reason)
 {
     text_addf(
-        reason, "%u of %u %s left, which is no majority", forecast->voters_left, forecast->voters,
+        reason, "%u of %u %s left, which is not a majority", forecast->voters_left,
+        forecast->voters,
         site == NULL                 ? "voters would be"
         : forecast->voters_left == 1 ? "votes is"
                                      : "votes are");
@@ -143,8 +144,8 @@ static const char *explain_votes(
         return SITE_HELP_VOTES;
     }
     return site == NULL && forecast->voters < 3
-               ? "add a node; one without PostgreSQL is enough: `witness: true`"
-               : "start the nodes that are down, or repair the network";
+               ? "add a node; a witness without PostgreSQL is enough: `witness: true`"
+               : "start the nodes that are down, or fix the network";
 }
 
 /* Of the replicas for which commits wait now. */
@@ -207,19 +208,19 @@ static const char *explain_nearest(
             count_lost_standbys(ha, site) == cluster_newest_sync(&ha->cluster)->count;
 
         text_addf(
-            reason, "the primary and %s are there, so %s may lack commits",
+            reason, "the primary and %s are in that site, so %s may lack commits",
             has_all ? "all its synchronous replicas" : "enough replicas to confirm a commit", name);
         return SITE_HELP_COMMITS;
     }
     if (nearest->why_not == CHOOSE_UNPROVEN) {
         text_addf(
             reason, "%s %s, because %s", name, choose_why_not_text(nearest->why_not),
-            sync_waits_for_nobody(ha) ? "commits wait for no replica"
-                                      : "a replica for which commits wait is not ready");
-        return "repair the replicas; until then only `" CTL_NAME " failover` changes the primary";
+            sync_waits_for_nobody(ha) ? "commits are asynchronous"
+                                      : "a synchronous replica is not ready");
+        return "fix the replicas; until then only `" CTL_NAME " failover` changes the primary";
     }
     text_addf(reason, "%s %s", name, choose_why_not_text(nearest->why_not));
-    return "add a node, or repair one of the replicas";
+    return "add a node, or fix one of the replicas";
 }
 
 /* False if a node takes over. */
@@ -232,7 +233,7 @@ static bool find_obstacle(
 
     text_init(&reason, forecast->reason, sizeof forecast->reason);
     if (nearest == NULL && site != NULL) {
-        text_add(&reason, "all nodes with PostgreSQL are there");
+        text_add(&reason, "all nodes with PostgreSQL are in that site");
         forecast->help = "add a node in another site";
     } else if (nearest == NULL) {
         text_add(&reason, "there is no other node with PostgreSQL");
@@ -296,15 +297,15 @@ static void add_cost(const struct ha *ha, const struct forecast *forecast, struc
     if (lacks_source(ha)) {
         text_addf(
             out,
-            " only if it reaches the other cluster, from which %s gets no WAL now. Until then this "
-            "cluster has no leader, even after a switchover.",
+            " only if it can reach the other cluster, from which %s is receiving no WAL now. Until "
+            "then this cluster has no leader, even after a switchover.",
             ha_name(ha, forecast->primary));
     } else if (ha->cluster.last.standby) {
-        text_add(out, ", and gets what it lacks from the cluster that it follows.");
+        text_add(out, ", and fetches any missing WAL from the cluster that it follows.");
     } else if (forecast->synchronous) {
         text_add(out, ", and no commit is lost.");
     } else if (forecast->bytes_at_risk == 0) {
-        text_add(out, ". It lacks nothing now, but the last commits may be lost.");
+        text_add(out, ". It is caught up now, but the last commits may be lost.");
     } else {
         text_add(out, ", and the commits in the last ");
         amount_add_bytes(out, forecast->bytes_at_risk);
@@ -342,10 +343,9 @@ static void foresee_commits(
     } else if (!sync_finds_standby_without(ha, site, forecast->successor)) {
         forecast->commits_wait = ha->dynamic.sync_strict;
         text_add(
-            out, forecast->commits_wait
-                     ? " But commits then wait: no replica is left that may be synchronous, and "
-                       "synchronous_mode_strict is on."
-                     : " Commits then go on without a synchronous replica.");
+            out, forecast->commits_wait ? " But commits then block: no remaining replica can be "
+                                          "synchronous, and synchronous_mode_strict is on."
+                                        : " Commits then continue without a synchronous replica.");
         if (forecast->commits_wait) {
             forecast->help = "run a replica that synchronous_cross_site allows outside this site, "
                              "or turn synchronous_mode_strict off";
@@ -370,9 +370,10 @@ static void describe(const struct ha *ha, const char *site, struct forecast *for
         foresee_commits(ha, site, forecast, &out);
     }
     if (site == NULL && forecast->unarchived_bytes >= BACKLOG_BYTES) {
-        text_add(&out, " The archive lacks ");
+        text_add(&out, " The archive is missing ");
         amount_add_bytes(&out, forecast->unarchived_bytes);
-        text_add(&out, " of WAL. After a failover it gets only the part that a replica still has.");
+        text_add(
+            &out, " of WAL. After a failover, only the part that a replica still has is archived.");
     }
 }
 
@@ -416,8 +417,8 @@ static void describe_outage(const struct ha *ha, bool has_majority, struct forec
         text_addf(
             &out, "This node has no quorum and sees no %s%s, unless another node has taken over.",
             role, is_standby ? "" : ". Writes have stopped");
-        text_add(&out, " Start the nodes that are down, or repair the network.");
-        forecast->help = "start the nodes that are down, or repair the network";
+        text_add(&out, " Start the nodes that are down, or fix the network.");
+        forecast->help = "start the nodes that are down, or fix the network";
     } else if (ha->cluster.phase == CLUSTER_SERVING && !is_out) {
         text_addf(
             &out, "This node cannot reach the %s %s, and knows of no other.", role,
@@ -470,7 +471,8 @@ static void foresee_staying(const struct ha *ha, const char *site, struct foreca
 
     text_init(&out, forecast->text, sizeof forecast->text);
     text_addf(
-        &out, is_heard(ha, site) ? "If %s is lost now, " : "No node of %s answers. Without them ",
+        &out,
+        is_heard(ha, site) ? "If %s is lost now, " : "No node in %s is responding. Without them ",
         site);
     if (!keeps_majority(forecast) && !is_paused && !is_failsafe(ha, site)) {
         text_init(&reason, forecast->reason, sizeof forecast->reason);

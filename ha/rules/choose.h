@@ -47,33 +47,33 @@ enum choose_lasts {
     X(ELIGIBLE, PASSES, "may take over", "")                                                       \
     X(NO_MEMBER, BY_RIGHT, "is not a member of the cluster", "add a node")                         \
     X(WITNESS, BY_RIGHT, "is a witness and runs no PostgreSQL", "add a node that runs PostgreSQL") \
-    X(PRIMARY, BY_RIGHT, "is the leader already", "")                                              \
-    X(UNREACHABLE, FOR_NOW, "is not reachable", "start another node, or repair the network")       \
-    X(NO_DATA, FOR_NOW, "has no data directory that can be used", "start a node that has data")    \
-    X(WRONG_SYSTEM, BY_RIGHT, "has data with another system identifier",                           \
+    X(PRIMARY, BY_RIGHT, "is already the leader", "")                                              \
+    X(UNREACHABLE, FOR_NOW, "is not reachable", "start another node, or fix the network")          \
+    X(NO_DATA, FOR_NOW, "has no usable data directory", "start a node that has data")              \
+    X(WRONG_SYSTEM, BY_RIGHT, "has data with a different system identifier",                       \
       "start a node that has the data of this cluster")                                            \
     X(LEAVING, FOR_NOW, "is being stopped", "start its daemon again")                              \
-    X(WATCHDOG, FOR_NOW, "has a required watchdog that does not work", "repair the watchdog")      \
-    X(FAILED, PASSES, "tried and failed, and waits before it is tried again", "look at its log")   \
-    X(NOT_RUNNING, FOR_NOW, "has no running PostgreSQL that is a standby", "look at its log")      \
-    X(UNFIT, FOR_NOW, "has a PostgreSQL that hangs, is damaged, or refuses log-ins",               \
-      "look at its log")                                                                           \
-    X(NO_PLEDGE, PASSES, "has not told yet where its WAL ends", "look at its log")                 \
-    X(NOFAILOVER, BY_RIGHT, "is tagged nofailover", "name a candidate in a failover")              \
-    X(NOVOTE, BY_RIGHT, "only serves reads (tag novote)", "name a candidate in a failover")        \
-    X(OTHER_LINE, PASSES, "is not on the timeline of the last primary", "look at its log")         \
-    X(NOT_STREAMING, PASSES, "does not stream from the primary", "look at its log")                \
-    X(INCOMPLETE, PASSES, "lacks the last WAL of the stopped primary", "look at its log")          \
+    X(WATCHDOG, FOR_NOW, "has a required watchdog that does not work", "fix the watchdog")         \
+    X(FAILED, PASSES, "failed to take over, and is waiting for a retry", "check its log")          \
+    X(NOT_RUNNING, FOR_NOW, "is not running PostgreSQL as a standby", "check its log")             \
+    X(UNFIT, FOR_NOW, "has a PostgreSQL that hangs, is damaged, or refuses logins",                \
+      "check its log")                                                                             \
+    X(NO_PLEDGE, PASSES, "has not reported yet where its WAL ends", "check its log")               \
+    X(NOFAILOVER, BY_RIGHT, "is tagged nofailover", "run a failover with a candidate")             \
+    X(NOVOTE, BY_RIGHT, "only serves reads (tag novote)", "run a failover with a candidate")       \
+    X(OTHER_LINE, PASSES, "is not on the timeline of the last primary", "check its log")           \
+    X(NOT_STREAMING, PASSES, "is not streaming from the primary", "check its log")                 \
+    X(INCOMPLETE, PASSES, "is missing the last WAL of the stopped primary", "check its log")       \
     X(TORN, PASSES, "has lost WAL, so its tables may be damaged",                                  \
-      "start the other nodes; if none has data, name a candidate in a failover")                   \
+      "start the other nodes; if none has data, run a failover with a candidate")                  \
     X(UNPROVEN, PASSES, "may lack commits that were acknowledged",                                 \
-      "start the other nodes, or name a candidate in a failover")                                  \
+      "start the other nodes, or run a failover with a candidate")                                 \
     X(TOO_FAR_BEHIND, PASSES, "lags more than maximum_lag_on_failover",                            \
-      "name a candidate in a failover")                                                            \
-    X(NO_FOLLOWER, PASSES, "would be without replicas: the replication role cannot log in",        \
-      "name a candidate in a failover")                                                            \
+      "run a failover with a candidate")                                                           \
+    X(NO_FOLLOWER, PASSES, "would have no replicas: the replication role cannot log in",           \
+      "run a failover with a candidate")                                                           \
     X(NO_SLOTS, PASSES, "has no usable copy of a logical slot yet",                                \
-      "name a candidate in a failover")
+      "run a failover with a candidate")
 
 enum choose_why_not {
 #define X(code, lasts, text, help) CHOOSE_##code,

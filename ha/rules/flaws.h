@@ -9,28 +9,29 @@
 #define PGBATON_HA_RULES_FLAWS_H
 
 /* X(name, its test, a sentence for people) */
-#define FLAW_MAP(X)                                                                               \
-    X(FORKED, is_forked,                                                                          \
-      "its data directory was made writable by somebody else, and has to be copied anew")         \
-    X(FOREIGN_TIMELINE, has_foreign_timeline,                                                     \
-      "it has replayed a timeline that no primary of this cluster has begun")                     \
-    X(FOREIGN_TABLES, has_crossed_tear, "it has replayed WAL that does not match its data files") \
-    X(OLD_BACKUP, is_old_backup, "somebody has restored a backup here")                           \
-    X(RESET, was_reset, "somebody has run pg_resetwal here")                                      \
-    X(UNUSED_INITDB, is_unused_initdb, "the cluster began with the data of another node")         \
-    X(LOST_WAL, has_lost_wal, "it has less WAL than it had before")                               \
-    X(TORN, is_torn, "it has lost WAL, and its tables may have changes from that")                \
-    X(TEAR_OPEN, is_tear_open, "it is not known yet whether it has lost WAL")                     \
-    X(TEARABLE, may_be_torn, "its tables may have changes of all WAL that it ever had")           \
-    X(ACROSS_TEAR, is_across_tear,                                                                \
-      "but first copy its data directory, which may have the only sound tables, because a "       \
-      "primary had lost WAL and was then promoted again. troubleshooting.md tells how to choose " \
-      "the data to keep")                                                                         \
-    X(DIVERGED, has_diverged, "the server that it was to follow has other WAL")                   \
-    X(EMPTY_FORK, has_empty_fork, "only a recovery has written to it since it followed")          \
-    X(ARCHIVE_BRANCH, has_archive_branch, "what it has beside the line came from an archive")     \
-    X(TABLES_AHEAD, has_tables_ahead, "its tables have changes of WAL that it lacks")             \
-    X(HALF_REWOUND, is_half_rewound, "the source of its rewind was lost too early")               \
+#define FLAW_MAP(X)                                                                              \
+    X(FORKED, is_forked,                                                                         \
+      "its data directory was made writable outside of pgbaton, and must be cloned again")       \
+    X(FOREIGN_TIMELINE, has_foreign_timeline,                                                    \
+      "it replayed a timeline that no primary of this cluster started")                          \
+    X(FOREIGN_TABLES, has_crossed_tear, "it replayed WAL that does not match its data files")    \
+    X(OLD_BACKUP, is_old_backup, "a backup was restored here")                                   \
+    X(RESET, was_reset, "pg_resetwal was run here")                                              \
+    X(UNUSED_INITDB, is_unused_initdb, "the cluster started with the data of another node")      \
+    X(LOST_WAL, has_lost_wal, "it has less WAL than it had before")                              \
+    X(TORN, is_torn, "it lost WAL, and its tables may have changes from that WAL")               \
+    X(TEAR_OPEN, is_tear_open, "it is not known yet whether it has lost WAL")                    \
+    X(TEARABLE, may_be_torn, "its tables may have changes from any WAL that it ever had")        \
+    X(ACROSS_TEAR, is_across_tear,                                                               \
+      "but first copy its data directory, which may have the only intact tables, because a "     \
+      "primary lost WAL and was then promoted again. troubleshooting.md explains how to choose " \
+      "the data to keep")                                                                        \
+    X(DIVERGED, has_diverged, "the server that it should follow has different WAL")              \
+    X(EMPTY_FORK, has_empty_fork,                                                                \
+      "only recovery has written to it since it last followed a primary")                        \
+    X(ARCHIVE_BRANCH, has_archive_branch, "its diverged WAL came from an archive")               \
+    X(TABLES_AHEAD, has_tables_ahead, "its tables have changes from WAL that it is missing")     \
+    X(HALF_REWOUND, is_half_rewound, "the source of its rewind was lost too early")              \
     X(REWIND_ONLY, is_for_rewind_only, "it has WAL that no other node has")
 
 enum flaw_place {

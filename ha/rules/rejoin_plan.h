@@ -27,25 +27,25 @@ enum rejoin_step {
 };
 
 /* X(name, step, why) */
-#define REJOIN_PLAN_MAP(X)                                                                   \
-    X(WAIT, WAIT, "")                                                                        \
-    X(WAIT_BETWEEN_CLONES, WAIT,                                                             \
-      "its WAL diverged again soon after a clone, so the next clone is delayed: check that " \
-      "create_replica_methods gives a copy of the present primary")                          \
-    X(START, START, "to follow the primary")                                                 \
-    X(FOLLOW, FOLLOW, "")                                                                    \
-    X(FORGET_TIMELINE, RESTART,                                                              \
-      "it waits for a timeline that the primary lacks, and only a restart ends that")        \
-    X(MEASURE_FOREIGN, RESTART,                                                              \
-      "somebody else started it, and only its files tell where its WAL ends")                \
-    X(MEASURE_WAITING, RESTART,                                                              \
-      "it gets no WAL, so its files are checked for whether it needs a rewind")              \
-    X(REWIND, REWIND, "its WAL diverged")                                                    \
-    X(CLONE, CLONE, "its WAL diverged and cannot be rewound")                                \
-    X(RECLONE_DAMAGED, RECLONE, "its files are damaged")                                     \
-    X(RECLONE_NO_WAL, RECLONE, "the primary has removed WAL that it needs")                  \
-    X(STAY, STAY, "")                                                                        \
-    X(STAY_BEFORE_REWIND, STAY, "")                                                          \
+#define REJOIN_PLAN_MAP(X)                                                                         \
+    X(WAIT, WAIT, "")                                                                              \
+    X(WAIT_BETWEEN_CLONES, WAIT,                                                                   \
+      "its WAL diverged again soon after a clone, so the next clone is delayed: check that "       \
+      "create_replica_methods copies the current primary")                                         \
+    X(START, START, "to follow the primary")                                                       \
+    X(FOLLOW, FOLLOW, "")                                                                          \
+    X(FORGET_TIMELINE, RESTART,                                                                    \
+      "it is waiting for a timeline that the primary does not have, and only a restart ends that") \
+    X(MEASURE_FOREIGN, RESTART,                                                                    \
+      "it was started outside of pgbaton, and only its files show where its WAL ends")             \
+    X(MEASURE_WAITING, RESTART,                                                                    \
+      "it receives no WAL, so its files are checked to see whether it needs a rewind")             \
+    X(REWIND, REWIND, "its WAL diverged")                                                          \
+    X(CLONE, CLONE, "its WAL diverged and cannot be rewound")                                      \
+    X(RECLONE_DAMAGED, RECLONE, "its files are damaged")                                           \
+    X(RECLONE_NO_WAL, RECLONE, "the primary has removed WAL that it needs")                        \
+    X(STAY, STAY, "")                                                                              \
+    X(STAY_BEFORE_REWIND, STAY, "")                                                                \
     X(STAY_BEFORE_CLONE, STAY, "")
 
 enum rejoin_plan {

@@ -146,7 +146,7 @@ static enum status read_sync(const msgpack_object *map, struct cluster_sync *syn
     standbys = fields_find(map, "standbys");
     if (standbys == NULL || standbys->type != MSGPACK_OBJECT_ARRAY ||
         standbys->via.array.size > CLUSTER_MEMBERS_MAX) {
-        return ERR(err, INVALID, "\"standbys\" is no array, or is too long");
+        return ERR(err, INVALID, "\"standbys\" is not an array, or is too long");
     }
     for (uint32_t i = 0; status == STATUS_OK && i < standbys->via.array.size; i++) {
         status = fields_read(&standbys->via.array.ptr[i], &standby_table, &sync->standbys[i], err);
@@ -164,7 +164,7 @@ static enum status read_syncs(const msgpack_object *map, struct cluster *cluster
         return STATUS_OK;
     }
     if (value->type != MSGPACK_OBJECT_ARRAY || value->via.array.size > CLUSTER_SYNC_MAX) {
-        return ERR(err, INVALID, "\"sync\" is no array, or is too long");
+        return ERR(err, INVALID, "\"sync\" is not an array, or is too long");
     }
     for (uint32_t i = 0; status == STATUS_OK && i < value->via.array.size; i++) {
         status = read_sync(&value->via.array.ptr[i], &cluster->sync[i], err);
@@ -211,7 +211,7 @@ static enum status read_config(
         return STATUS_OK;
     }
     if (!fields_read_text(value, buffer, CLUSTER_CONFIG_SIZE)) {
-        return ERR(err, INVALID, "\"config\" is no text, or is too long");
+        return ERR(err, INVALID, "\"config\" is not a string, or is too long");
     }
     *size = value->via.str.size;
     return STATUS_OK;
@@ -314,7 +314,7 @@ static enum status read_list(
         return STATUS_OK;
     }
     if (value->type != MSGPACK_OBJECT_ARRAY || value->via.array.size > list->count) {
-        return ERR(err, INVALID, "\"%s\" is no array, or is too long", list->key);
+        return ERR(err, INVALID, "\"%s\" is not an array, or is too long", list->key);
     }
     for (uint32_t i = 0; i < value->via.array.size; i++) {
         const enum status status =
@@ -362,7 +362,7 @@ static enum status keep_unknown(const msgpack_object *map, struct cluster *clust
     return cluster->unknown_count == 0 || cluster->unknown_size > 0
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "the cluster state has too much that this version does not know");
+                     "the cluster state has too many fields that this version does not know");
 }
 
 size_t cluster_encode(const struct cluster *cluster, uint8_t *bytes, size_t size)

@@ -184,7 +184,8 @@ enum status fields_unpack(
 
     msgpack_unpacked_init(unpacked);
     if (!packed_check(bytes, size, limits)) {
-        return ERR(err, INVALID, "the %s is not msgpack, is cut off, or has too many parts", what);
+        return ERR(
+            err, INVALID, "the %s is not msgpack, is truncated, or has too many parts", what);
     }
     if (msgpack_unpack_next(unpacked, (const char *)bytes, size, &at) != MSGPACK_UNPACK_SUCCESS) {
         return ERR(err, INVALID, "the %s could not be unpacked", what);

@@ -74,10 +74,10 @@ enum ha_member_state {
  * numbers are on the wire, so add new reasons only at the end. */
 #define HA_STAY_MAP(X)                                  \
     X(NO_REASON, "")                                    \
-    X(BY_HAND, "somebody has stopped it by hand")       \
+    X(BY_HAND, "it was stopped manually")               \
     X(SETTING, "keep_primary_after_crash is set")       \
     X(SLOT, "a failover would lose a replication slot") \
-    X(ARCHIVE, "WAL waits there for the archive")       \
+    X(ARCHIVE, "it has WAL that is not archived yet")   \
     X(UNKNOWN, "of a reason that only a newer pgbaton version knows")
 
 enum ha_stay {

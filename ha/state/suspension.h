@@ -12,14 +12,14 @@
 #include <stdint.h>
 
 /* The numbers are on the wire, so add new states only before UNKNOWN, which is never sent. */
-#define HA_SUSPENSION_MAP(X)                                                           \
-    X(NONE, "none", "")                                                                \
-    X(FROZEN, "suspended", "")                                                         \
-    X(RESUMED, "resumed", "went on with all its sessions")                             \
-    X(REPLACED, "replaced", "was killed, because another node took over")              \
-    X(TIMED_OUT, "timed out", "was killed, because no majority came in retry_timeout") \
-    X(STOPPED, "stopped",                                                              \
-      "was killed, because a stop was asked for, or it could not remain the primary")  \
+#define HA_SUSPENSION_MAP(X)                                                                    \
+    X(NONE, "none", "")                                                                         \
+    X(FROZEN, "suspended", "")                                                                  \
+    X(RESUMED, "resumed", "resumed with all its sessions")                                      \
+    X(REPLACED, "replaced", "was killed, because another node took over")                       \
+    X(TIMED_OUT, "timed out", "was killed, because no majority responded within retry_timeout") \
+    X(STOPPED, "stopped",                                                                       \
+      "was killed, because a stop was requested, or it could not remain the primary")           \
     X(UNKNOWN, "unknown", "ended in a way that only a newer version knows")
 
 enum ha_suspension_state {
