@@ -128,30 +128,27 @@ const char *auth_text(enum auth_verdict verdict)
     case AUTH_OK:
         return "ok";
     case AUTH_ADDRESS:
-        return "Access is denied: restapi.allowlist does not have the address from which you call";
+        return "Access is denied: your address is not in restapi.allowlist";
     case AUTH_CERTIFICATE:
-        return "client certificate required: this node takes changes only from callers that show "
-               "one";
+        return "client certificate required: this node accepts changes only from clients that "
+               "present one";
     case AUTH_PURPOSE:
-        return "client certificate required: the purposes of yours do not include clientAuth, and "
-               "it is no server certificate of a member; give ctl.certfile one with clientAuth. A "
-               "node also accepts its own ctl.certfile, so you may instead set that to this "
-               "certificate on every node, and reload";
+        return "client certificate required: yours does not allow clientAuth, and is not a "
+               "member's server certificate; set ctl.certfile to one with clientAuth. A node also "
+               "accepts its own ctl.certfile, so you may instead set that to this certificate on "
+               "every node, and reload";
     case AUTH_PAGE:
-        return "Access is denied: a web page may not change anything here, unless it came from "
-               "this node and has a "
-               "login";
+        return "Access is denied: a web page can make changes only if it came from this node and "
+               "is authenticated";
     case AUTH_NOT_LOCAL:
-        return "Access is denied: changes are taken only from programs that run on this node "
-               "itself, as root or as "
-               "the user of PostgreSQL, until you set "
-               "restapi.authentication (username and password) in the settings file of every "
-               "node, or restapi.allowlist";
+        return "Access is denied: changes are accepted only from programs that run on this node, "
+               "as root or as PostgreSQL's user, until you set restapi.authentication (username "
+               "and password) in the settings file of every node, or restapi.allowlist";
     case AUTH_NO_LOGIN:
-        return "no auth header received: a change needs the name and password of "
+        return "no auth header received: a change requires the username and password of "
                "restapi.authentication";
     case AUTH_WRONG_LOGIN:
-        return "not authenticated: the name or the password is wrong";
+        return "not authenticated: the username or password is wrong";
     }
     UNREACHABLE();
 }

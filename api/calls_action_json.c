@@ -43,8 +43,8 @@ static void fail_over_without_quorum(struct exchange *exchange, const struct req
         change->candidate == NULL || !text_equal(change->candidate, exchange->api->conf->name)) {
         answer_sentence(
             exchange, 400,
-            "\"without_quorum\" is only for a failover to the node that is asked: send it to "
-            "/members/CANDIDATE/failover, without \"leader\" and \"scheduled_at\"");
+            "\"without_quorum\" is only for a failover to the node that receives the request: send "
+            "it to /members/CANDIDATE/failover, without \"leader\" and \"scheduled_at\"");
         return;
     }
     begin_era(exchange, CLUSTER_REQUEST_FAILOVER, change->discard_newer_data);
@@ -81,8 +81,8 @@ static void change_primary(struct exchange *exchange, enum cluster_request_kind 
     command->request.id = calls_new_id();
     calls_record(
         exchange, EVENT_REQUEST, command->request.id,
-        change.kind == CLUSTER_REQUEST_FAILOVER ? "a failover was asked for"
-                                                : "a switchover was asked for");
+        change.kind == CLUSTER_REQUEST_FAILOVER ? "a failover was requested"
+                                                : "a switchover was requested");
     answer_later(exchange, command->request.id);
     exchange->answer->wait_ms = CHANGE_WAIT_MS;
 }
@@ -164,7 +164,7 @@ void call_member(struct exchange *exchange)
     if (!route_is_for_one_node(route) || member == NULL) {
         answer_sentence(
             exchange, 404,
-            "the cluster has no member of this name, or a member cannot be asked for this");
+            "the cluster has no member of this name, or this request cannot be sent to a member");
         return;
     }
     if (route->kind == ROUTE_RESTART && !request_restart_read(exchange->body, &restart, &refusal)) {

@@ -16,9 +16,9 @@
 
 #define EXAMINE_MS 5000
 
-#define NOT_READ                                                                          \
-    "the newest configuration is not known here yet: try again in a moment, or see what " \
-    "`pgbatonctl list` says"
+#define NOT_READ                                                                             \
+    "this node does not have the newest configuration yet: try again in a moment, or check " \
+    "`pgbatonctl list`"
 
 /* Stars may be longer than the values that they replace. */
 #define MASKED_CONFIG_SIZE ((size_t)3 * CLUSTER_CONFIG_SIZE)
@@ -207,9 +207,9 @@ static bool may_resume(struct exchange *exchange, const struct ha_view *view)
             answer_sentence(
                 exchange, 409,
                 "the primary is in a point-in-time recovery whose replay is paused, and `resume` "
-                "would discard the restored data; to keep these, first run SELECT "
-                "pg_wal_replay_resume() there; to give them up, first stop its PostgreSQL, and "
-                "reinit it afterwards");
+                "would discard the restored data; to keep it, first run SELECT "
+                "pg_wal_replay_resume() there; to discard it, first stop its PostgreSQL, and "
+                "reinit the node afterwards");
             return false;
         }
     }
@@ -241,7 +241,7 @@ static void refuse_size(struct exchange *exchange)
     char sentence[128];
 
     text_print(
-        sentence, sizeof sentence, "the configuration is too large; give at most %u bytes as JSON",
+        sentence, sizeof sentence, "the configuration is too large; the limit is %u bytes of JSON",
         CLUSTER_CONFIG_SIZE - 1);
     answer_sentence(exchange, 400, sentence);
 }
@@ -260,7 +260,7 @@ static void set_config(struct exchange *exchange, const struct ha_view *view, st
     if (cluster->system_identifier == 0 && sample_passwords_open_api(exchange->api->conf)) {
         answer_sentence(
             exchange, 403,
-            "a new cluster takes no change with a sample password: set another "
+            "a new cluster accepts no changes with a sample password: change "
             "restapi.authentication.password on every node, and restart the daemons");
         return;
     }
@@ -316,7 +316,7 @@ static bool is_newest(struct exchange *exchange, const struct ha_view *view)
     }
     answer_sentence(
         exchange, 412,
-        "the configuration was changed meanwhile: read it again, and repeat your change");
+        "the configuration was changed concurrently: read it again, and repeat your change");
     return false;
 }
 

@@ -150,14 +150,12 @@ static bool read_body(struct exchange *exchange)
     struct err err;
 
     if (required && !call->has_body) {
-        answer_sentence(
-            exchange, 411,
-            "this request needs a body, and a Content-Length header that tells its length");
+        answer_sentence(exchange, 411, "this request requires a body and a Content-Length header");
         return false;
     }
     if (call->body_bytes == 0) {
         if (required) {
-            answer_sentence(exchange, 400, "the body should be a JSON object that is not empty");
+            answer_sentence(exchange, 400, "the body must be a non-empty JSON object");
         }
         return !required;
     }
@@ -171,7 +169,7 @@ static bool read_body(struct exchange *exchange)
         return false;
     }
     if (root->kind != NODE_MAP || (required && root->count == 0)) {
-        answer_sentence(exchange, 400, "the body should be a JSON object that is not empty");
+        answer_sentence(exchange, 400, "the body must be a non-empty JSON object");
         return false;
     }
     exchange->body = root;
@@ -201,7 +199,7 @@ static void answer_unknown(struct exchange *exchange)
     text_init(&text, methods, sizeof methods);
     route_methods(exchange->call->path, &text);
     (void)snprintf(
-        sentence, sizeof sentence, "this server does not have this method for this path%s%s",
+        sentence, sizeof sentence, "this method is not supported for this path%s%s",
         methods[0] == '\0' ? "" : "; use ", methods);
     answer_sentence(exchange, 501, sentence);
 }

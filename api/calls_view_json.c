@@ -101,8 +101,8 @@ void call_cluster(struct exchange *exchange)
     if (was_removed(&show)) {
         answer_sentence(
             exchange, 503,
-            "this node was removed from the cluster, and its log says how it joins "
-            "again: ask another node");
+            "this node was removed from the cluster, and its log explains how to rejoin: use "
+            "another node");
         return;
     }
     answer_body(exchange, API_TYPE_JSON, show_cluster(&show));
@@ -162,7 +162,6 @@ void call_failsafe(struct exchange *exchange)
     if (show.failsafe_mode) {
         answer_body(exchange, API_TYPE_JSON, show_failsafe(&show));
     } else {
-        answer_sentence(
-            exchange, 502, "failsafe_mode is off, so there are no members that it counts");
+        answer_sentence(exchange, 502, "failsafe_mode is off, so there are no failsafe members");
     }
 }

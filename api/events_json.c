@@ -460,7 +460,7 @@ static json_t *make_report(const struct event_report *report)
     struct sentence sentence;
 
     text_addf(
-        begin(&sentence), "%s: gave up %" PRIu64 " transaction%s that only it had; see %s",
+        begin(&sentence), "%s: discarded %" PRIu64 " transaction%s that only it had; see %s",
         report->name, report->wal.transactions, report->wal.transactions == 1 ? "" : "s",
         report->directory);
     return make_event((struct heading){

@@ -24,13 +24,13 @@ char *history_read_earlier(const char *store_dir)
     path_print(path, sizeof path, "%s/" HISTORY_FILE_NAME, store_dir);
     if (file_read_alloc(path, HISTORY_FILE_BYTES, &text, NULL, &err) != STATUS_OK) {
         if (err.status != STATUS_NOT_FOUND) {
-            log_warning("the history lacks its earlier entries: %s", err.text);
+            log_warning("the history is missing its earlier entries: %s", err.text);
         }
         return NULL;
     }
     entries = json_loads(text, 0, NULL);
     if (!json_is_array(entries)) {
-        log_warning("the history lacks its earlier entries: \"%s\" is no list of JSON", path);
+        log_warning("the history is missing its earlier entries: \"%s\" is not a JSON array", path);
         free(text);
         text = NULL;
     }

@@ -50,7 +50,7 @@ static void tell_change(
     }
     text_addf(&words->text, "%s\n", words->subject.data);
     if (known->told != EVENT_TOLD_NOTHING) {
-        text_add(&words->text, "You were told of this change before. Now its loss is known.\n");
+        text_add(&words->text, "This change was reported earlier. Its data loss is now known.\n");
     }
     for (size_t i = 0; i < json_array_size(lines); i++) {
         const json_t *line = json_array_get(lines, i);
@@ -65,7 +65,7 @@ static void tell_verdict(
 {
     /* A warning does not say that clients are served, because an outage is found only later. */
     static const char *const subjects[] = {
-        [VERDICT_OK] = "No problem found any more",
+        [VERDICT_OK] = "No problem found any longer",
         [VERDICT_WARNING] = "Something needs attention",
         [VERDICT_WRONG] = "Clients are not served",
     };
@@ -79,9 +79,9 @@ static void tell_verdict(
     text_add(
         &words->subject, is_ok && notice->has_risk ? "No node would take over"
                          : is_ok && notice->lacks_writes
-                             ? "The outage no longer shows, but no client writes"
+                             ? "The outage is no longer detected, but no client is writing"
                              : subjects[show->view->verdict.level]);
-    text_addf(&words->subject, ", as %s sees it", show->name);
+    text_addf(&words->subject, ", as seen by %s", show->name);
     text_addf(&words->text, "%s\n", words->subject.data);
     if (notice->has_risk) {
         text_addf(&words->text, "%s\n", show->view->forecast.text);

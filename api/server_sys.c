@@ -41,7 +41,7 @@
 
 #define NOT_NOW "this is not possible now, because the daemon is stopping"
 #define STATUS_UNKNOWN \
-    WORDS_UNKNOWN ": there was no answer in time, the request may still be carried out"
+    WORDS_UNKNOWN ": timed out waiting for a response; the request may still be carried out"
 #define NOT_CONNECTED "this node has no connection to that member now"
 
 /* The receiver of an answer: a caller, or another node that has passed a request on. */
@@ -245,7 +245,7 @@ static void tell_node(
 
     if (message == NULL || !api_send(server->api, asker->node, message)) {
         log_info(
-            "could not send an answer to the node that passed the request on: %u %s", made->code,
+            "could not send a response to the node that forwarded the request: %u %s", made->code,
             made->body);
     }
     free(message);
@@ -423,8 +423,8 @@ static void tell_if_open(const struct server *server)
 
     if (auth_has_no_rule(&rules)) {
         log_info(
-            "restapi: this node takes changes only from its own machine, from root or the user "
-            "of PostgreSQL; to allow others, set restapi.authentication or restapi.allowlist");
+            "restapi: this node accepts changes only from its own machine, from root or "
+            "PostgreSQL's user; to allow others, set restapi.authentication or restapi.allowlist");
     }
 }
 
@@ -704,9 +704,7 @@ static void begin(
     }
     free(repeat);
     if (id != 0) {
-        tell(
-            server, asker, 503, ANSWER_PLAIN,
-            "too many requests wait for their answers: try again later");
+        tell(server, asker, 503, ANSWER_PLAIN, "too many requests are pending: try again later");
     } else if (!api_start(server->api, action)) {
         tell(server, asker, 503, ANSWER_PLAIN, NOT_NOW);
     } else {
@@ -738,8 +736,8 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
     void *memory;
 
     if (!passed_parse(bytes, size, &passed, &memory) || cluster_find(view->cluster, from) == NULL) {
-        log_warning("another node has sent a request that this node does not understand, or is no "
-                    "member: ignored");
+        log_warning("ignored a request from another node: this node does not understand it, or the "
+                    "sender is not a member");
     } else if (passed.code != 0) {
         server_reply(server, passed.id, passed.code, passed.meaning, passed.text);
     } else {
@@ -757,7 +755,7 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
         } else {
             tell(
                 server, &asker, 501, ANSWER_PLAIN,
-                "the member does not take this request through another node: send it to its own "
+                "the member does not accept this request through another node: send it to its own "
                 "API address");
         }
     }
@@ -846,8 +844,8 @@ static void on_request(
     if (lacks_tls(server, conn, route)) {
         answer_sentence(
             server, conn, 403,
-            "this call needs TLS (tls.plain_http); use https:// at the same port, with the "
-            "authority that `" CTL_NAME " tls authority` prints");
+            "this request requires TLS (tls.plain_http); use https:// on the same port, with the "
+            "CA certificate that `" CTL_NAME " tls authority` prints");
         return;
     }
     /* The handshake has refused all other callers that may not even read. */
@@ -925,7 +923,7 @@ static void renew_certificate(struct server *server)
     if ((is_issued || server->conf->restapi.certfile != NULL) &&
         https_open(server->conf, &https, &err) != STATUS_OK) {
         log_error(
-            "the API %s: %s", server->tls ? "keeps the certificate that it has" : "has no HTTPS",
+            "the API %s: %s", server->tls ? "keeps its current certificate" : "has no HTTPS",
             err.text);
         return;
     }
@@ -994,7 +992,7 @@ struct allow *server_allow(struct server *server)
     if (server->allow_ms == 0 || now_ms - server->allow_ms >= ALLOW_MS) {
         server->allow_ms = now_ms;
         if (!allow_set(&server->allow, &server->conf->restapi, api_view(server->api))) {
-            log_warning("restapi.allowlist has more entries than fit; the last ones are left out");
+            log_warning("restapi.allowlist has too many entries; the last ones are ignored");
         }
     }
     allow_find_hosts(&server->allow);
@@ -1039,7 +1037,7 @@ void server_close(struct server *server)
     while (server->calls != NULL) {
         settle(
             server, server->calls, 503, ANSWER_UNKNOWN,
-            WORDS_UNKNOWN ": the daemon stops before the request is finished");
+            WORDS_UNKNOWN ": the daemon is stopping before the request has finished");
     }
     conns_run(server->conns); /* Sends what they are told. */
     conns_close(server->conns);

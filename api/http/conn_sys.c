@@ -299,7 +299,7 @@ static const char *why_refused(uint32_t code)
 {
     switch (code) {
     case 411:
-        return "a body needs a Content-Length header, because this server reads no chunks";
+        return "a body requires a Content-Length header; chunked encoding is not supported";
     case 413:
         return "the body is too large";
     case 414:
@@ -307,7 +307,7 @@ static const char *why_refused(uint32_t code)
     case 431:
         return "the headers are longer than 16 KiB";
     case 505:
-        return "this server understands only HTTP/1.0 and HTTP/1.1";
+        return "this server supports only HTTP/1.0 and HTTP/1.1";
     default:
         return "this is not a valid HTTP request";
     }

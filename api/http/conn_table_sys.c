@@ -150,7 +150,7 @@ static void accept_some(struct conns *conns, uint64_t end_ms)
                 continue;
             }
             if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-                log_warning("http: could not take a connection: %s", strerror(errno));
+                log_warning("http: could not accept a connection: %s", strerror(errno));
                 listen_again(conns, EPOLL_CTL_MOD, true);
                 return;
             }
@@ -195,8 +195,8 @@ static void tell_dropped(struct conns *conns, uint64_t now_ms)
     }
     ip_print(&conns->dropped_from, address, sizeof address);
     log_warning(
-        "http: closed %u connections to make room for others, the last one from %s: too many "
-        "callers are slow or do not close their connections",
+        "http: closed %u connections to accept new ones, the last one from %s: too many clients "
+        "are slow or do not close their connections",
         conns->dropped, address);
     conns->dropped = 0;
     conns->warned_ms = now_ms;

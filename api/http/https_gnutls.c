@@ -172,7 +172,7 @@ enum status https_open(const struct conf *conf, struct https **out, struct err *
     if (status == STATUS_OK && choose_ciphers(https, ciphers) != 0) {
         https->ciphers = NULL;
         status =
-            ERR(err, INVALID, "restapi.ciphers: \"%s\" is no priority string of GnuTLS", ciphers);
+            ERR(err, INVALID, "restapi.ciphers: \"%s\" is not a GnuTLS priority string", ciphers);
     }
     if (status != STATUS_OK) {
         https_close(https);

@@ -57,7 +57,7 @@ static int open_one(const struct addrinfo *address, int backlog)
 static enum status fail_errno(struct err *err, const char *host, uint16_t port)
 {
     const int code = errno;
-    const char *help = code == EADDRINUSE      ? "; `ss -ltnp` shows which program has the port"
+    const char *help = code == EADDRINUSE      ? "; `ss -ltnp` shows which program uses the port"
                        : code == EADDRNOTAVAIL ? "; this machine does not have this address"
                                                : "";
 
@@ -100,7 +100,7 @@ static enum status open_named(
     address.ai_addrlen =
         found.count == 0 ? 0 : ip_socket_address(found.addresses[0], port, &storage);
     if (address.ai_addrlen == 0) {
-        return ERR(err, IO, "could not look up \"%s\": %s", host, found.why);
+        return ERR(err, IO, "could not resolve \"%s\": %s", host, found.why);
     }
     address.ai_family = storage.ss_family;
     *fd = open_one(&address, backlog);

@@ -56,7 +56,7 @@ function judgeMajority({ cluster, state }) {
         return {
             level: "wrong",
             headline: `${state.name} has no quorum`,
-            detail: `${reach} The ${title} ${leader.name} is still running. Start ${names}, or repair the network.`,
+            detail: `${reach} The ${title} ${leader.name} is still running. Start ${names}, or fix the network.`,
             isBlind: true,
         };
     }
@@ -70,7 +70,7 @@ function judgeMajority({ cluster, state }) {
             : `No ${title} is reachable from ${state.name}`,
         detail: `${reach}${isSelf ? ` Its PostgreSQL is ${server}.` : ""} ` +
             `If ${names} ${are} down, there is no ${title}${stopped}: start ${them}. ` +
-            `Otherwise repair the network. Another node may be the ${title}, and this page may be out of date.`,
+            `Otherwise fix the network. Another node may be the ${title}, and this page may be out of date.`,
         isBlind: true,
     };
 }
