@@ -69,7 +69,7 @@ static void note_gap(const struct archive_turn *turn, const char *why)
     const char *name = turn->archive->backlog.name;
 
     if (turn->archive->note.gap[0] == '\0') {
-        archive_say(turn, ARCHIVE_LOG_WARNING, "the archive may lack %s: %s", name, why);
+        archive_say(turn, ARCHIVE_LOG_WARNING, "the archive may be missing %s: %s", name, why);
     }
     archive_note_gap(turn, name);
 }
@@ -96,7 +96,7 @@ static void end_compare(const struct archive_turn *turn, const struct archive_re
         if (backlog->file_waits) {
             return; /* The archiver fails for another reason. */
         }
-        archive_say(turn, ARCHIVE_LOG_INFO, "the archive has %s already", backlog->name);
+        archive_say(turn, ARCHIVE_LOG_INFO, "the archive already has %s", backlog->name);
         break;
     case ARCHIVE_DIFFERS:
         note_gap(turn, result->why);
@@ -108,12 +108,12 @@ static void end_compare(const struct archive_turn *turn, const struct archive_re
             backlog->refusal = ARCHIVE_NO_REFUSAL;
             return;
         }
-        note_gap(turn, "archive_command refuses it, and restore_command does not bring it");
+        note_gap(turn, "archive_command rejects it, and restore_command cannot fetch it");
         break;
     case ARCHIVE_NEEDLESS:
         archive_say(
             turn, ARCHIVE_LOG_WARNING,
-            "the archive refuses %s, so it should have this file; with a restore_command the "
+            "the archive rejects %s, so it presumably has this file; with a restore_command the "
             "daemon could check that: %s",
             backlog->name, backlog->why);
         break;
@@ -146,16 +146,15 @@ static void end_offer(const struct archive_turn *turn, const struct archive_resu
         !backlog->needs_ready && (result->exit_code == ARCHIVE_EXIT_WAITED_IN_VAIN ||
                                   result->exit_code == ARCHIVE_EXIT_INVALID_OPTION)) {
         archive_say(
-            turn, ARCHIVE_LOG_INFO,
-            "%s is offered again, as a file that waits for the archiver: %s", backlog->name,
-            result->why);
+            turn, ARCHIVE_LOG_INFO, "%s is queued again for PostgreSQL's archiver: %s",
+            backlog->name, result->why);
         backlog->needs_ready = true;
     } else if (has_it_already(backlog, result)) {
         check_refused(turn, result->why);
     } else if (backlog->refusal == ARCHIVE_NO_REFUSAL && !backlog->has_failed) {
         archive_say(
             turn, ARCHIVE_LOG_WARNING,
-            "%s of an earlier primary is not archived, and is tried again: %s", backlog->name,
+            "%s of an earlier primary is not archived, and will be retried: %s", backlog->name,
             result->why);
         backlog->has_failed = true;
     }
@@ -207,7 +206,7 @@ static void take_file(
     } else if (backlog->file_waits) {
         /* A file that the archive has with other contents would stop the archiver for good. */
         if (text_equal(backlog->name, backlog->failed) && backlog->command == ARCHIVE_COMMAND_OWN) {
-            check_refused(turn, "PostgreSQL's archiver fails");
+            check_refused(turn, "PostgreSQL's archiver is failing");
         }
     } else if (backlog->is_queued && backlog->file.lsn != 0) {
         archive_say(turn, ARCHIVE_LOG_INFO, "archived %s for an earlier primary", backlog->name);

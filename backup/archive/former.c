@@ -77,7 +77,7 @@ static void end_push(
     if (result->outcome != ARCHIVE_DONE && former->failed_ms == 0) {
         archive_say(
             turn, ARCHIVE_LOG_WARNING,
-            "%s is from this node's time as the primary, and the archive does not take it: %s",
+            "%s is from this node's time as the primary, and the archive does not accept it: %s",
             task->name, result->why);
     }
     former->failed_ms = turn->now_ms;
@@ -97,8 +97,8 @@ void archive_end_former(
         end_push(turn, task, result);
     } else if (result->outcome != ARCHIVE_DONE) {
         archive_say(
-            turn, ARCHIVE_LOG_WARNING, "it is not known which WAL waits for the archive: %s",
-            result->why);
+            turn, ARCHIVE_LOG_WARNING,
+            "could not determine which WAL is waiting to be archived: %s", result->why);
     } else if (task->kind == ARCHIVE_FIND_WAITING) {
         take_segment(turn, result->file);
     } else if (task->kind == ARCHIVE_MARK_DONE && may_send(turn)) {

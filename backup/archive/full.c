@@ -57,7 +57,7 @@ static void tell_removal(const struct archive_turn *turn, const struct archive_r
 
     if (result->count > 0) {
         text_print(
-            text, sizeof text, "the disk is full, so the %llu oldest segments of WAL are removed",
+            text, sizeof text, "the disk is full, so the %llu oldest WAL segments are removed",
             (unsigned long long)result->count);
         archive_say(turn, ARCHIVE_LOG_WARNING, "%s", text);
         archive_say(turn, ARCHIVE_RECORD_WAL, "%s", text);
@@ -72,7 +72,7 @@ void archive_end_full(
     const struct archive_result *result)
 {
     if (result->outcome == ARCHIVE_FAILED) {
-        archive_say(turn, ARCHIVE_LOG_WARNING, "old WAL stays on the full disk: %s", result->why);
+        archive_say(turn, ARCHIVE_LOG_WARNING, "old WAL remains on the full disk: %s", result->why);
     }
     if (task->kind == ARCHIVE_REMOVE_OLDEST) {
         tell_removal(turn, result);

@@ -73,7 +73,7 @@ void archive_end_service(
     turn->archive->last_wal.returns = result->outcome == ARCHIVE_DONE;
     if (result->outcome == ARCHIVE_FAILED) {
         archive_say(
-            turn, ARCHIVE_LOG_INFO, "it is not known whether the daemon will be started again: %s",
+            turn, ARCHIVE_LOG_INFO, "could not determine whether the daemon will be restarted: %s",
             result->why);
     }
 }
@@ -214,8 +214,7 @@ void archive_end_last_wal(
         take_file(turn, result->file);
     } else if (task->kind == ARCHIVE_PUSH) {
         archive_say(
-            turn, ARCHIVE_LOG_INFO, "archived %s, because no other node has taken over",
-            task->name);
+            turn, ARCHIVE_LOG_INFO, "archived %s, because no other node took over", task->name);
         archive_begin(
             turn,
             (struct archive_task){

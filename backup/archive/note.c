@@ -71,11 +71,11 @@ void archive_note_given_up(const struct archive_turn *turn, struct pg_position s
     wal_segment_print(segment.timeline, segment.lsn, turn->facts->shape, name);
     archive_say(
         turn, ARCHIVE_LOG_WARNING,
-        "the disk has too little room, so WAL up to %s is given up unarchived", name);
+        "disk space is low, so WAL up to %s is dropped before it is archived", name);
     if (turn->archive->note.gap[0] == '\0') {
         archive_say(
             turn, ARCHIVE_RECORD_WAL,
-            "WAL is given up unarchived, because the disk has too little room");
+            "WAL is dropped before it is archived, because disk space is low");
     }
     archive_note_gap(turn, name);
     turn->archive->relay.spares = whole & archive_relay_holders(turn, segment.lsn + 1);
@@ -235,7 +235,7 @@ void archive_end_note(
     }
     if (!is_done) {
         archive_say(
-            turn, ARCHIVE_LOG_WARNING, "it is not known which WAL the archive lacks: %s",
+            turn, ARCHIVE_LOG_WARNING, "could not determine which WAL the archive is missing: %s",
             result->why);
     }
     if (!archive_is_note_read(turn) && task->data_dir_id == turn->facts->data_dir_id) {

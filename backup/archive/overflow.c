@@ -285,11 +285,11 @@ static void take_look(const struct archive_turn *turn, const struct room_look *l
 static void end_move(
     const struct archive_turn *turn, const char *slot, const struct archive_result *result)
 {
-    static const char *const why = "the disk has too little room";
+    static const char *const why = "disk space is low";
 
     if (result->outcome == ARCHIVE_FAILED) {
         archive_say(
-            turn, ARCHIVE_LOG_WARNING, "could not move the replication slot \"%s\": %s", slot,
+            turn, ARCHIVE_LOG_WARNING, "could not advance the replication slot \"%s\": %s", slot,
             result->why);
     }
     if (result->outcome != ARCHIVE_DONE) {
@@ -297,13 +297,13 @@ static void end_move(
     }
     archive_say(
         turn, ARCHIVE_LOG_WARNING,
-        "%s, so the slot \"%s\" gives up the WAL that it kept for a member that is down or full, "
-        "and that member may need reinit",
+        "%s, so the slot \"%s\" releases the WAL that it retained for a member that is down or out "
+        "of disk space, and that member may need reinit",
         why, slot);
     if (!turn->archive->overflow.has_moved_slot) {
         archive_say(
-            turn, ARCHIVE_RECORD_WAL, "the WAL of the slot \"%s\" is given up, because %s", slot,
-            why);
+            turn, ARCHIVE_RECORD_WAL, "the WAL retained by the slot \"%s\" is dropped, because %s",
+            slot, why);
     }
     turn->archive->overflow.has_moved_slot = true;
     turn->archive->overflow.owes_checkpoint = turn->facts->is_primary;
@@ -323,8 +323,7 @@ void archive_end_overflow(
     } else if (task->kind == ARCHIVE_GIVE_UP) {
         if (result->outcome == ARCHIVE_FAILED) {
             archive_say(
-                turn, ARCHIVE_LOG_WARNING, "WAL that waits for the archive may fill the disk: %s",
-                result->why);
+                turn, ARCHIVE_LOG_WARNING, "unarchived WAL may fill the disk: %s", result->why);
         }
         if (result->file.timeline != 0) {
             archive_note_given_up(turn, result->file);
@@ -335,7 +334,7 @@ void archive_end_overflow(
         archive_say(
             turn,
             ++turn->archive->overflow.failure_count == 2 ? ARCHIVE_LOG_WARNING : ARCHIVE_LOG_DEBUG,
-            "it is not known whether WAL fills the disk: %s", result->why);
+            "could not determine whether WAL is filling the disk: %s", result->why);
     } else if (may_measure(turn)) {
         take_look(turn, &result->room);
     }

@@ -61,7 +61,7 @@ static uint64_t choose_bytes(const struct archive_turn *turn, uint64_t lag_bytes
 bool archive_stop_retaining(const struct archive_turn *turn)
 {
     static const char *const text =
-        "disk space is short, so this node no longer keeps WAL that the archive lacks";
+        "disk space is low, so this node no longer keeps WAL that the archive is missing";
     struct archive_retain *retain = &turn->archive->retain;
 
     if (retain->bytes != 0 && !retain->is_short) {
@@ -79,10 +79,10 @@ static void end_keep(const struct archive_turn *turn, uint64_t bytes)
     if (retain->bytes == 0) {
         archive_say(
             turn, ARCHIVE_LOG_INFO,
-            "the archive is behind, so wal_keep_size is raised to keep the WAL that it lacks");
+            "archiving is behind, so wal_keep_size is raised to keep the unarchived WAL");
         retain->trend = (struct room_trend){.looked_ms = 0};
     } else if (bytes == 0) {
-        archive_say(turn, ARCHIVE_LOG_INFO, "wal_keep_size has its configured value again");
+        archive_say(turn, ARCHIVE_LOG_INFO, "wal_keep_size is back at its configured value");
         turn->archive->overflow.owes_checkpoint |= retain->is_short && turn->facts->is_primary;
     }
     retain->bytes = bytes;

@@ -124,15 +124,15 @@ static void give_up_drain(
     } else if (is_of_no_use(turn, task, archiver)) {
         archive_say(
             turn, ARCHIVE_LOG_INFO,
-            "the switchover goes on although %" PRIu64 " segments wait for the archive: WAL up to "
-            "%s was given up, so no restore could use them",
+            "the switchover continues although %" PRIu64
+            " segments are not archived: WAL up to %s was dropped, so no restore could use them",
             archiver->waiting_count, turn->archive->note.gap);
         decide(turn, ARCHIVE_GO_ON);
     } else {
         refuse(
             turn,
             "the archive would lose WAL (%" PRIu64
-            " segments): repair archive_command, or ask for a failover",
+            " segments): fix archive_command, or run a failover",
             archiver->waiting_count);
     }
 }
@@ -159,7 +159,7 @@ static void judge_queue(
         if (!stop->has_waited) {
             archive_say(
                 turn, ARCHIVE_LOG_INFO,
-                "the stop waits while the archiver catches up: %" PRIu64 " segments", waiting);
+                "the shutdown waits for the archiver to catch up: %" PRIu64 " segments", waiting);
         }
         stop->has_waited = true;
         wait_for(turn, DRAIN_POLL_MS);
@@ -176,15 +176,15 @@ static void await_backlog(const struct archive_turn *turn)
     if (!is_foreign && archive->note.gap[0] != '\0') {
         refuse(
             turn,
-            "the archive may lack %s, so the other cluster would lose commits: make a new "
-            "backup of this node, and restore it there",
+            "the archive may lack %s, so the other cluster would lose commits: take a new backup "
+            "of this node, and restore it there",
             archive->note.gap);
     } else if (is_foreign || archive->backlog.done_timeline == turn->facts->position.timeline) {
         decide(turn, ARCHIVE_GO_ON);
     } else if (time_has_lasted(archive->stop.begun_ms, DEMOTE_MS, turn->now_ms)) {
         refuse(
             turn, "WAL of an earlier primary is not archived yet, so the other cluster would lose "
-                  "commits: see whether archive_command works");
+                  "commits: check that archive_command works");
     } else {
         wait_for(turn, DEMOTE_POLL_MS);
     }
@@ -236,7 +236,7 @@ static void judge_pause(const struct archive_turn *turn, const struct archive_ar
     } else if (archiver->keep_bytes <= needed_bytes) {
         archive_say(
             turn, ARCHIVE_LOG_INFO,
-            "the stop will wait for the archive, because wal_keep_size may not cover the rest");
+            "the shutdown will wait for archiving, because wal_keep_size may not cover the rest");
         decide(turn, ARCHIVE_GO_ON);
     } else {
         enter(turn, ARCHIVE_BEGINS_PAUSE);
@@ -285,7 +285,8 @@ void archive_tend_pause(const struct archive_turn *turn)
     if (stop->is_paused && !archive_runs(facts, PG_ACTION_STOP) &&
         (facts->action.id != stop->pause_action_id || facts->position.lsn > stop->limit_lsn ||
          time_has_lasted(stop->used_ms, UNUSED_MS, turn->now_ms))) {
-        archive_say(turn, ARCHIVE_LOG_INFO, "the archiver goes on, because the stop has not come");
+        archive_say(
+            turn, ARCHIVE_LOG_INFO, "the archiver resumes, because the shutdown did not happen");
         resume(turn);
     }
 }
@@ -373,8 +374,8 @@ void archive_end_stop(
     if (result->outcome != ARCHIVE_DONE) {
         archive_say(
             turn, ARCHIVE_LOG_WARNING, "%s: %s",
-            phase == ARCHIVE_DRAINS ? "it is not known whether WAL waits for the archive"
-                                    : "the stop will wait for the archive",
+            phase == ARCHIVE_DRAINS ? "could not determine whether all WAL is archived"
+                                    : "the shutdown will wait for archiving",
             result->why);
         decide(turn, ARCHIVE_GO_ON);
     } else if (phase == ARCHIVE_DRAINS) {
@@ -388,13 +389,13 @@ static void take_pause(const struct archive_turn *turn, const struct archive_res
 {
     if (result->outcome != ARCHIVE_DONE) {
         archive_say(
-            turn, ARCHIVE_LOG_WARNING, "the stop will wait for the archive: %s", result->why);
+            turn, ARCHIVE_LOG_WARNING, "the shutdown will wait for archiving: %s", result->why);
         decide(turn, ARCHIVE_GO_ON);
         return;
     }
     archive_say(
         turn, ARCHIVE_LOG_INFO,
-        "the archiver pauses for the stop, and the next primary archives the rest");
+        "the archiver pauses for the shutdown, and the next primary archives the rest");
     enter(turn, ARCHIVE_AWAITS_CALL);
     wait_for(turn, CALL_POLL_MS);
 }

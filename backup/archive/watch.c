@@ -71,7 +71,8 @@ static void release(const struct archive_turn *turn, const struct archive_archiv
 static void end_release(const struct archive_turn *turn, const struct archive_result *result)
 {
     const struct pg_position end = turn->facts->position;
-    const char *const text = "backups are off and room is short, so WAL is given up unarchived";
+    const char *const text =
+        "backups are disabled and disk space is low, so unarchived WAL is dropped";
 
     if (result->outcome == ARCHIVE_DONE) {
         archive_say(turn, ARCHIVE_LOG_WARNING, "%s", text);
@@ -111,8 +112,8 @@ static void find_failure(
     } else if ((fails || archiver->is_stalled) && !turn->facts->awaits_stanza) {
         archive_add_finding(
             found, FINDING_ARCHIVE_FAILS,
-            archive_call_hangs(turn) ? "hangs, so see whether the server of the archive answers"
-                                     : "fails, and PostgreSQL's log says why");
+            archive_call_hangs(turn) ? "is hung; check that the archive server responds"
+                                     : "is failing; see PostgreSQL's log for the reason");
         found->findings[found->count - 1].repositories = archive_relay_failures(turn);
     }
 }
@@ -166,7 +167,8 @@ void archive_end_watch(
         end_release(turn, result);
     } else if (result->outcome != ARCHIVE_DONE) {
         archive_say(
-            turn, ARCHIVE_LOG_DEBUG, "it is not known whether WAL is archived: %s", result->why);
+            turn, ARCHIVE_LOG_DEBUG, "could not determine whether WAL is archived: %s",
+            result->why);
     } else if (!turn->facts->is_gone && !turn->archive->is_closing) {
         judge(turn, &result->archiver);
     }

@@ -114,7 +114,7 @@ static void read_databases(const struct node *stanza, struct backups *backups)
 
 static enum status refuse_form(struct err *err)
 {
-    return ERR(err, INVALID, "`pgbackrest info` prints something that this version cannot read");
+    return ERR(err, INVALID, "this version cannot parse the output of `pgbackrest info`");
 }
 
 static enum status read_backups(const struct node *stanza, struct backups *backups, struct err *err)
@@ -211,14 +211,14 @@ enum status backups_parse(const char *output, size_t size, struct backups *backu
     if (is_undeciphered(answer)) {
         return ERR(
             err, IO,
-            "backup.info cannot be decrypted; give repo%u-cipher-pass in pgbackrest.conf the "
-            "passphrase with which the stanza was made",
+            "backup.info cannot be decrypted; set repo%u-cipher-pass in pgbackrest.conf to the "
+            "passphrase with which the stanza was created",
             find_repository(answer));
     }
     if (lacks_cipher(answer)) {
         return ERR(
             err, IO,
-            "the backups are encrypted, and pgbackrest.conf here lacks their passphrase; copy "
+            "the backups are encrypted, but pgbackrest.conf here has no passphrase; copy "
             "repo%u-cipher-type and repo%u-cipher-pass from another node",
             find_repository(answer), find_repository(answer));
     }

@@ -59,5 +59,5 @@ const char *backups_listing_why_unusable(const struct backups_listing *listing)
     if (listing->archive->overflow) {
         return "the archive has too many timelines or gaps to list them; let old backups expire";
     }
-    return listing->has_ended ? NULL : "the listing of the archive is cut off, or has a new form";
+    return listing->has_ended ? NULL : "the archive listing is truncated, or has an unknown format";
 }

@@ -256,7 +256,7 @@ const char *backups_manifest_end(struct backups_manifest *manifest)
     read_line(manifest);
     if (!manifest->has_end || !manifest->has_data_dir || manifest->has_bad_line ||
         manifest->target_oids != manifest->path_oids) {
-        return "its manifest is damaged, or has a form that this version cannot read";
+        return "its manifest is damaged, or has a format that this version cannot read";
     }
     if (manifest->has_many_tablespaces) {
         detail->tablespaces[0] = '\0';

@@ -90,7 +90,7 @@ void backups_public_reason(const char *error, char *reason, size_t size)
     }
     quote = at[length] == '\'' ? strrchr(at, '\'') + 1 : "";
     if (length == 0 && text_equal(quote, " option")) {
-        text_copy_short(reason, size, "an option in its file has a wrong value");
+        text_copy_short(reason, size, "an option in its configuration has an invalid value");
     } else {
         text_print(reason, size, "%.*s%s", (int)length, at, at[length] == '\0' ? "" : "[...]");
     }

@@ -121,7 +121,7 @@ const char *backups_verify_end(struct backups_verify *verify, const struct backu
     add_span(&verify->note, &verify->segments);
     add_span(&verify->note, &verify->labels);
     if (verify->counts_bad_wal && !verify->names_bad_wal) {
-        return "pgBackRest counts damaged WAL, and does not name it";
+        return "pgBackRest reports damaged WAL, but not which files";
     }
-    return verify->has_summary ? NULL : "pgBackRest has checked no backup";
+    return verify->has_summary ? NULL : "pgBackRest did not check any backup";
 }

@@ -149,7 +149,7 @@ static void begin_expiry(const struct schedule_turn *turn)
     if (expiry.kept != NULL && expiry.first == NULL) {
         schedule_say(
             turn, SCHEDULE_LOG_INFO,
-            "the backup %s stays %s its later WAL, because no newer one is known to be sound",
+            "the backup %s is kept %s its later WAL, because no newer one is known to be intact",
             expiry.kept->label, expiry.wal_fulls == 0 ? "with" : "without");
     }
     chores->expires_more = expiry.first != NULL;
@@ -202,7 +202,7 @@ static void fail(const struct schedule_turn *turn, enum schedule_task task, cons
     text_copy_short(failure->why, sizeof failure->why, why);
     schedule_say(
         turn, SCHEDULE_LOG_WARNING,
-        "pgBackRest's %s has failed, and is tried again after the next backup: %s",
+        "pgBackRest's %s failed, and will be retried after the next backup: %s",
         schedule_task_name(task), why);
 }
 
@@ -253,7 +253,7 @@ void schedule_end_verify(const struct schedule_turn *turn, const struct schedule
     schedule->chores.failed_verify = no_failure;
     schedule->chores.owes_verify &= !schedule->chores.has_tried_verify;
     schedule_say(
-        turn, SCHEDULE_LOG_INFO, "pgBackRest's verify has found %s%s",
+        turn, SCHEDULE_LOG_INFO, "pgBackRest's verify found %s%s",
         note->words[0] == '\0' ? "no damage" : "damage in", note->words);
 }
 
@@ -319,7 +319,7 @@ static void tell_expiry(
     uint32_t count)
 {
     static const char *const causes[] = {
-        [SCHEDULE_BY_OTHERS] = "left the repository, and not by this daemon's expiry",
+        [SCHEDULE_BY_OTHERS] = "been removed from the repository, but not by this daemon",
         [SCHEDULE_BY_RETENTION] = "expired",
         [SCHEDULE_FOR_ROOM] =
             "expired before auto_backup.keep_days, because the volume is nearly full",
@@ -334,7 +334,7 @@ static void tell_expiry(
     }
     if (oldest != NULL) {
         when_print(backups_first_wall_ms(oldest), 'T', time);
-        text_print(rest, sizeof rest, "the oldest one is now that of %s", time);
+        text_print(rest, sizeof rest, "the oldest one is now from %s", time);
     }
     schedule_say(
         turn, SCHEDULE_RECORD_EXPIRY, "backup %s %s %s; %s", first, more,

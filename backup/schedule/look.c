@@ -137,8 +137,7 @@ static void fail(
     look->trouble = find_trouble(task, result);
     if (look->trouble == FINDING_BACKUP_REPOSITORY_FAILS &&
         !text_equal(result->failure, look->failure)) {
-        schedule_say(
-            turn, SCHEDULE_LOG_WARNING, "pgBackRest's info has failed: %s", result->failure);
+        schedule_say(turn, SCHEDULE_LOG_WARNING, "pgBackRest's info failed: %s", result->failure);
     }
     text_copy_short(look->failure, sizeof look->failure, result->failure);
     look->poor_count++;

@@ -180,7 +180,7 @@ static void begin_backup(const struct schedule_turn *turn)
     schedule->missing.repeats = is_repeat_due(schedule, facts);
     text_copy_cut(schedule->missing.gap, sizeof schedule->missing.gap, facts->gap);
     schedule_say(
-        turn, SCHEDULE_LOG_INFO, "pgBackRest begins a %s backup%s",
+        turn, SCHEDULE_LOG_INFO, "pgBackRest is starting a %s backup%s",
         order.is_full ? "full" : "differential",
         is_repair ? ", because the repository is damaged" : "");
     backups_call_backup(&turn->update->call, facts->conf, &order);
@@ -219,8 +219,8 @@ void schedule_end_futile_backup(const struct schedule_turn *turn)
     }
     schedule_say(
         turn, SCHEDULE_LOG_WARNING,
-        "the backup is broken off, because WAL that it needs was given up; the next one begins "
-        "when the repository answers");
+        "the backup is aborted, because WAL that it needs was dropped; the next one starts when "
+        "the repository responds");
     turn->update->kills = true;
     schedule->running.is_stale = true;
     schedule->chores.is_verify_stale = true;
@@ -257,12 +257,11 @@ void schedule_end_missing(
         missing->failed = task;
         text_copy_short(missing->failure, sizeof missing->failure, result->failure);
         schedule_say(
-            turn, SCHEDULE_LOG_WARNING, "pgBackRest's %s has failed, and is tried again: %s",
+            turn, SCHEDULE_LOG_WARNING, "pgBackRest's %s failed and will be retried: %s",
             schedule_task_name(task), result->failure);
         return;
     }
-    schedule_say(
-        turn, SCHEDULE_LOG_INFO, "pgBackRest's %s has succeeded", schedule_task_name(task));
+    schedule_say(turn, SCHEDULE_LOG_INFO, "pgBackRest's %s succeeded", schedule_task_name(task));
     turn->update->has_written = true;
     if (task == SCHEDULE_BACKUP) {
         end_backup(turn->schedule);

@@ -52,7 +52,7 @@ static void collect_repository(
     } else if (schedule_has_lost_stanza(schedule, facts)) {
         text_print(
             reason, sizeof reason,
-            "it has no stanza %s; mount its volume, or if it is a new one, run `" CTL_NAME
+            "it has no stanza %s; mount its volume, or if the volume is new, run `" CTL_NAME
             " backup enable repo%u`",
             conf->stanza, (unsigned)conf->other_repo);
         findings_add(found, FINDING_BACKUP_REPOSITORY_FAILS, reason, "");

@@ -319,10 +319,10 @@ void repositories_report(
             !findings_find(found, FINDING_BACKUP_PROGRAM_MISSING, NULL)) {
             findings_add(
                 found, FINDING_BACKUP_REPOSITORY_FAILS,
-                "auto_backup.offsite_every is set, but pgbackrest.conf on this node names no "
-                "second repository, so the off-site copy gets no WAL and no backups while this "
-                "node is the primary; add the repository to that file, or to retire it, run "
-                "`" CTL_NAME " edit-config -s auto_backup.offsite_every=0`",
+                "auto_backup.offsite_every is set, but pgbackrest.conf here defines no second "
+                "repository, so the off-site copy gets no WAL and no backups while this node is "
+                "the primary; add the repository to that file, or to retire it, run `" CTL_NAME
+                " edit-config -s auto_backup.offsite_every=0`",
                 "");
         }
         return;

@@ -65,8 +65,7 @@ static void stop(const struct schedule_turn *turn)
 
     if (schedule->running.task == SCHEDULE_BACKUP && !schedule->running.is_stale) {
         schedule_say(
-            turn, SCHEDULE_LOG_INFO,
-            "the backup is broken off, and the next primary makes up for it");
+            turn, SCHEDULE_LOG_INFO, "the backup is aborted, and the next primary repeats it");
     }
     give_up(turn);
     schedule->node.primary_ms = 0;

@@ -40,7 +40,7 @@ void schedule_fail_survey(const struct schedule_turn *turn, const char *why)
     }
     if (!text_equal(why, survey->failure)) {
         schedule_say(
-            turn, SCHEDULE_LOG_WARNING, "pgBackRest's check of the archive has failed: %s", why);
+            turn, SCHEDULE_LOG_WARNING, "pgBackRest's check of the archive failed: %s", why);
     }
     text_copy_short(survey->failure, sizeof survey->failure, why);
     survey->has_failed = true;
