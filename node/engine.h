@@ -35,10 +35,10 @@ enum engine_end {
     ENGINE_REJOINS,     /* The same, because the cluster has begun a new era with this node. */
 };
 
-#define ENGINE_NOTE_MAP(X)                                                                  \
-    X(ENTRY_UNREADABLE, ERROR, "an entry is not understood, and every node skips it alike") \
-    X(SNAPSHOT_UNREADABLE, CRITICAL, "a snapshot is not understood")                        \
-    X(MESSAGE_UNREADABLE, WARNING, "a peer's message is not understood")                    \
+#define ENGINE_NOTE_MAP(X)                                                              \
+    X(ENTRY_UNREADABLE, ERROR, "a log entry cannot be decoded, so every node skips it") \
+    X(SNAPSHOT_UNREADABLE, CRITICAL, "a snapshot cannot be decoded")                    \
+    X(MESSAGE_UNREADABLE, WARNING, "a peer's message cannot be decoded")                \
     X(PROPOSAL_REFUSED, DEBUG, "Raft does not take a proposal now")
 
 enum engine_note_kind {
