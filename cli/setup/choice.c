@@ -40,7 +40,7 @@ static enum status add_node(struct plan *plan, const char *text, struct err *err
         if (text_equal(plan->nodes[i].name, node->name) ||
             text_equal(plan->nodes[i].address, node->address)) {
             return ERR(
-                err, INVALID, "%s=%s and %s=%s: each node needs a name and an address of its own",
+                err, INVALID, "%s=%s and %s=%s: each node needs a unique name and address",
                 plan->nodes[i].name, plan->nodes[i].address, node->name, node->address);
         }
     }
@@ -81,26 +81,29 @@ static enum status find_self(struct plan *plan, struct err *err)
         place_own_address(own, sizeof own);
         return ERR(
             err, INVALID, "no node has an address of this machine, %s%s",
-            own[0] == '\0' ? "and none was found here; check its network with `ip address`"
+            own[0] == '\0' ? "and no address was found; check the network with `ip address`"
                            : "such as ",
             own);
     }
     if (plan->nodes[plan->self].witness) {
-        return ERR(err, INVALID, "this machine is the witness; begin on one that has a PostgreSQL");
+        return ERR(
+            err, INVALID,
+            "this machine is the witness; run setup on a node that will run PostgreSQL");
     }
     for (uint32_t i = 0; i < plan->node_count; i++) {
         database_count += !plan->nodes[i].witness;
     }
     if (plan->node_count > 2 && database_count < 2) {
         return ERR(
-            err, INVALID, "only %s has a PostgreSQL, so nothing replaces it; name fewer witnesses",
+            err, INVALID,
+            "only %s would run PostgreSQL, so no node could replace it; specify fewer witnesses",
             plan->nodes[plan->self].name);
     }
     if (plan->node_count == 2) {
         return ERR(
             err, INVALID,
-            "two nodes cannot replace each other: if one is lost, the other has no majority. Add a "
-            "third one. If it is small, make it a witness, which runs no PostgreSQL: --witness n3");
+            "two nodes cannot fail over: if one is lost, the other has no majority. Add a third "
+            "node. A small machine can be a witness, which does not run PostgreSQL: --witness n3");
     }
     return STATUS_OK;
 }
@@ -162,27 +165,26 @@ static enum status check_vip(
     }
     if (!value_network(value, address, sizeof address, &bits)) {
         return ERR(
-            err, INVALID,
-            "%s %s: give an address and the length of its network, such as 10.0.0.100/24", option,
-            value);
+            err, INVALID, "%s %s: specify an address with a prefix length, such as 10.0.0.100/24",
+            option, value);
     }
     if (!is_of_one_machine(address, bits)) {
         return ERR(
-            err, INVALID, "%s %s: this is the address of a whole network; give that of one machine",
-            option, value);
+            err, INVALID, "%s %s: this is a network address; specify a host address", option,
+            value);
     }
     for (uint32_t i = 0; i < plan->node_count; i++) {
         if (text_equal(plan->nodes[i].address, address)) {
             return ERR(
                 err, INVALID,
                 "%s %s: %s has this address; stop it if it is a node of an earlier cluster, or "
-                "give one that no machine has",
+                "specify an unused address",
                 option, value, plan->nodes[i].name);
         }
     }
     if (choice->earlier == NULL && place_is_elsewhere(address)) {
         return ERR(
-            err, INVALID, "%s %s: a machine answers at this address; give one that no machine has",
+            err, INVALID, "%s %s: a machine responds at this address; specify an unused address",
             option, value);
     }
     return STATUS_OK;
@@ -200,19 +202,20 @@ static enum status choose_mode(const struct choice *choice, struct plan *plan, s
     if (choice->ttl != NULL && (tree_plain_kind(choice->ttl) != NODE_INT ||
                                 !value_count(choice->ttl, &ttl) || ttl < 1 || ttl > TTL_MAX)) {
         return ERR(
-            err, INVALID, "--ttl %s: give whole seconds, from 1 to %d", choice->ttl, TTL_MAX);
+            err, INVALID, "--ttl %s: specify a whole number of seconds from 1 to %d", choice->ttl,
+            TTL_MAX);
     }
     plan->ttl = choice->ttl;
     plan->is_synchronous = choice->mode == NULL || text_equal(choice->mode, "quorum");
     return choice->mode == NULL || is_mode(choice->mode)
                ? STATUS_OK
-               : ERR(err, INVALID, "--mode %s: give quorum or async", choice->mode);
+               : ERR(err, INVALID, "--mode %s: specify quorum or async", choice->mode);
 }
 
 const char *choice_owner_of_port(const struct plan *plan, uint16_t port)
 {
     if (port < FIRST_FREE_PORT) {
-        return "the user root";
+        return "the root user";
     }
     if (port == RAFT_PORT || port == API_PORT) {
         return "the daemon";
@@ -235,16 +238,18 @@ static enum status choose_port(const char *typed, struct plan *plan, struct err 
     if (typed[0] == '0' || typed[strspn(typed, "0123456789")] != '\0' ||
         !value_count(typed, &port) || port > UINT16_MAX) {
         return ERR(
-            err, INVALID, "--port %s: give a number from %d to %d", typed, FIRST_FREE_PORT,
+            err, INVALID, "--port %s: specify a number from %d to %d", typed, FIRST_FREE_PORT,
             UINT16_MAX);
     }
     owner = choice_owner_of_port(plan, (uint16_t)port);
     if (owner != NULL) {
-        return ERR(err, INVALID, "--port %s: this port is for %s; give another one", typed, owner);
+        return ERR(
+            err, INVALID, "--port %s: this port is reserved for %s; specify another port", typed,
+            owner);
     }
     if (plan->port != NULL && !text_equal(plan->port, typed)) {
         return ERR(
-            err, INVALID, "--port %s: the server keeps its port %s; leave out --port", typed,
+            err, INVALID, "--port %s: the server keeps its port %s; omit --port", typed,
             plan->port);
     }
     plan->port = typed;
@@ -271,15 +276,15 @@ static enum status keep_tls(
     if (plan->demands_tls && plan->tls == NULL) {
         return ERR(
             err, REFUSED,
-            "\"%s\" exists already and has no section tls. To turn on TLS while the cluster "
-            "serves, run: sudo " CTL_NAME " tls enable",
+            "\"%s\" already exists and has no tls section. To enable TLS on a running cluster, "
+            "run: sudo " CTL_NAME " tls enable",
             settle_path(ctl));
     }
     if (plan->demands_tls && tree_child(plan->tls, "plain_http") == NULL) {
         return ERR(
             err, REFUSED,
-            "\"%s\" exists already, and its cluster also accepts clients without TLS. Leave out "
-            "--tls, and see \"Require TLS\" in docs/tls.md",
+            "\"%s\" already exists, and its cluster also accepts clients without TLS. Omit --tls, "
+            "and see \"Require TLS\" in docs/tls.md",
             settle_path(ctl));
     }
     return STATUS_OK;
@@ -304,14 +309,13 @@ static enum status choose_tls(
         if (plan->demands_tls) {
             return ERR(
                 err, REFUSED,
-                "the PostgreSQL in %s was built without SSL; install one with SSL, or leave out "
-                "--tls",
+                "PostgreSQL in %s was built without SSL; install a build with SSL, or omit --tls",
                 plan->bin_dir);
         }
         (void)fprintf(
             stderr,
-            "Warning: the PostgreSQL in %s was built without SSL, so replication and "
-            "clients are not encrypted.\n",
+            "Warning: PostgreSQL in %s was built without SSL, so replication and client "
+            "connections are not encrypted.\n",
             plan->bin_dir);
         return STATUS_OK;
     }
@@ -353,9 +357,8 @@ static bool ask_nodes(const struct choice *choice, struct plan *plan)
     struct err err;
 
     place_own_address(proposal + 3, sizeof proposal - 3);
-    (void)printf(
-        "Give the nodes as NAME=ADDRESS, with spaces between them. This machine is one of them.\n"
-        "If they are in several data centres or zones, give NAME=ADDRESS@SITE.\n");
+    (void)printf("Enter the nodes as NAME=ADDRESS, separated by spaces. Include this machine.\n"
+                 "If they are in several data centres or zones, enter NAME=ADDRESS@SITE.\n");
     while (prompt_text("Nodes", proposal, answer, sizeof answer)) {
         if (read_nodes(answer, choice, plan, &err) == STATUS_OK) {
             return true;
@@ -369,8 +372,9 @@ static bool ask_mode(struct ctl *ctl, struct choice *choice)
 {
     char answer[32];
 
-    (void)printf("With quorum a commit waits until a replica has it, and a failover loses none.\n"
-                 "With async it does not wait, and a failover may lose the last ones.\n");
+    (void)printf(
+        "With quorum, a commit waits until a replica has it, so a failover loses no commits.\n"
+        "With async, a commit does not wait, so a failover may lose the latest commits.\n");
     do {
         if (!prompt_text("quorum or async", "quorum", answer, sizeof answer)) {
             return false;

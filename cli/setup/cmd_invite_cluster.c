@@ -82,21 +82,20 @@ static enum status let_in(
     this_node_apply(&job->node, config);
     old = hba_lines(own);
     if (old == NULL) {
-        return ERR(err, REFUSED, "first move all of pg_hba to postgresql.pg_hba, with edit-config");
+        return ERR(
+            err, REFUSED, "first move all pg_hba rules to postgresql.pg_hba, using edit-config");
     }
     if (job->admitted->count > 0 && !samenet_is_used(old)) {
         return ERR(
             err, REFUSED,
-            "pg_hba has no line for clients with samenet that --admit could "
-            "copy; leave that option out");
+            "pg_hba has no client rule with samenet for --admit to copy; omit that option");
     }
     SERVER_EACH (job->offer, "nodes") {
         if (own->replication.password == NULL &&
             hba_ask(old, own->replication.username, at->key) == HBA_REFUSED) {
             return ERR(
                 err, REFUSED,
-                "the nodes replicate without a password, so first give pg_hba your own lines for "
-                "%s",
+                "the nodes replicate without a password, so first add your own pg_hba rules for %s",
                 at->key);
         }
     }
@@ -112,11 +111,11 @@ static enum status let_in(
         }
         return ERR(
             err, REFUSED,
-            "pg_hba comes from the settings files, or from pg_hba_primary. Put the lines above at "
-            "its top, for each node. Then reload, and run this command again");
+            "pg_hba comes from the settings files or from pg_hba_primary. On each node, add the "
+            "lines above at the top of pg_hba. Then reload, and run this command again");
     }
     if (secrets_find_mask(config) != NULL) {
-        return ERR(err, REFUSED, "the secrets of the configuration are masked; " CTL_UNMASK);
+        return ERR(err, REFUSED, "the secrets in the configuration are masked; " CTL_UNMASK);
     }
     server_put(ctl, job->offer, SERVER_OFFERED "postgresql", tree_get(config, "postgresql"));
     server_put(
@@ -157,13 +156,13 @@ static enum status admit_clients(struct ctl *ctl, const struct invitation *job, 
         return ERR(err, FULL, "out of memory");
     }
     if (added->count > 0) {
-        (void)printf("The pg_hba of that site also gets these lines:\n");
+        (void)printf("These lines are also added to pg_hba at the other site:\n");
         samenet_print(added);
     }
     if (lacking->count > 0 && invites_other_network(job)) {
-        (void)printf(
-            "Warning: that site is in another network, and samenet in its pg_hba means that "
-            "network.\nFor the clients of this site it will lack these lines:\n");
+        (void)printf("Warning: the other site is in another network, and samenet in its pg_hba "
+                     "means that network.\n"
+                     "It will be missing these lines for clients at this site:\n");
         samenet_print(lacking);
         (void)printf("To add them, press Ctrl-C, and run this command again with:");
         for (const struct node *at = own->first; at != NULL; at = at->next) {
@@ -226,8 +225,8 @@ static void wish_for(struct invitation *job, const struct plan_node *node, bool 
         firewall_add_port(&ports, HANDOUT_PORT);
     }
     (void)firewall_wish_add(&job->wish, node->address, &ports);
-    job->wish.remark =
-        "On both sites, each firewall must let all nodes of the other site reach PostgreSQL.\n";
+    job->wish.remark = "At both sites, each firewall must allow all nodes of the other site to "
+                       "connect to PostgreSQL.\n";
 }
 
 int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
@@ -238,14 +237,14 @@ int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_LIST(
             "admit", 0, &admit, "NET",
-            "that site also admits clients of this network, as samenet does"),
+            "also allow clients from this network in the other site's pg_hba"),
         MEETING_OPTION(&meeting),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct meeting_call how = {
         .command = "--standby-of",
-        .secret = "the passwords of PostgreSQL, and the authority's key",
-        .arrived = "has accepted",
+        .secret = "the PostgreSQL passwords and the CA key",
+        .arrived = "accepted the invitation",
         .wish = &job.wish};
     struct node *patch = tree_map(&ctl->tree);
     struct node *cluster = NULL;
@@ -267,7 +266,8 @@ int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
     }
     if (job.node.file.conf.witness || text_equal(call.words[0], job.node.file.conf.scope) ||
         !invite_find_own_address(job.node.file.conf.root, meeting.address, IP_TEXT_SIZE)) {
-        return ctl_error("give the new cluster a name of its own, on a node with a PostgreSQL");
+        return ctl_error("specify a different name for the new cluster, and run this on a node "
+                         "that runs PostgreSQL");
     }
     if (!make_offer(ctl, &job, cluster)) {
         return CTL_FAILED;
@@ -298,6 +298,7 @@ int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
         cluster_patch(ctl, patch, NULL, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    (void)printf("pg_hba lets that site in, and the slot %s keeps WAL for it.\n", slot);
+    (void)printf(
+        "pg_hba allows connections from the other site, and slot %s retains WAL for it.\n", slot);
     return CTL_OK;
 }

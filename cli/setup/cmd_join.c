@@ -72,8 +72,8 @@ static enum status keep_own(struct ctl *ctl, const char *from, struct err *err)
     }
     return ERR(
         err, REFUSED,
-        "\"%s\" exists already and was not changed: %s is not among its "
-        "raft.partner_addrs. If this machine is to begin anew, run: sudo " CTL_NAME " setup --undo",
+        "\"%s\" already exists and was not changed: %s is not in its raft.partner_addrs. To reset "
+        "this machine, run: sudo " CTL_NAME " setup --undo",
         settle_path(ctl), from);
 }
 
@@ -97,7 +97,7 @@ static int fetch_settings(void *argument)
                   : meeting_come(&job->meeting, keep, job, &err)) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    (void)printf("This machine has its settings%s, in %s.\n", is_again ? " already" : "", path);
+    (void)printf("This machine is%s configured in %s.\n", is_again ? " already" : "", path);
     /* The file tells, because this machine may have got another data directory than was sent. */
     if (settle_read_own(job->ctl, &own, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -112,9 +112,11 @@ static void name_pgbouncer(const struct join *job)
 {
     if (member_first(job->config, "pgbouncer_nodes") != NULL) {
         (void)printf(
-            "The cluster uses PgBouncer, and this machine has none yet. When `list` shows that it "
-            "streams, install the package pgbouncer, and run: sudo " CTL_NAME " pgbouncer enable\n"
-            "Run that on the other nodes again too, so that all pools fit into max_connections.\n");
+            "The cluster uses PgBouncer, which is not set up on this machine yet. When `list` "
+            "shows this node as streaming, install the pgbouncer package and run: sudo " CTL_NAME
+            " pgbouncer enable\n"
+            "Then run that command again on the other nodes, so that all pools fit within "
+            "max_connections.\n");
     }
 }
 

@@ -54,13 +54,13 @@ static int choose_source(void *argument)
         }
     }
     if (choice->from_backup == NULL && request.length > 0) {
-        return ctl_error("give%s only together with --from-backup", bytes);
+        return ctl_error("specify%s only with --from-backup", bytes);
     }
     text_addf(&request, " --cluster %s", choice->scope);
     if (job->source.is_recalled && !text_equal(job->request, bytes)) {
         return ctl_error(
-            "`setup%s` is unfinished here. Give those options to go on, or run: sudo " CTL_NAME
-            " setup --undo",
+            "`setup%s` did not finish on this machine. Specify the same options to continue, or "
+            "run: sudo " CTL_NAME " setup --undo",
             job->request);
     }
     text_copy_cut(job->request, sizeof job->request, bytes);
@@ -122,10 +122,10 @@ static int check_present(struct setup *job)
         return ctl_error("this machine is a node of another cluster; first run `setup --undo`");
     }
     if (!source_is_due(job)) {
-        return job->choice.checks
-                   ? ctl_error(
-                         "this machine is a node already, as \"%s\" shows", settle_path(job->ctl))
-                   : CTL_OK;
+        return job->choice.checks ? ctl_error(
+                                        "this machine is already a node, according to \"%s\"",
+                                        settle_path(job->ctl))
+                                  : CTL_OK;
     }
     return settle_check(job->ctl, job->root, !job->source.is_recalled, &err) == STATUS_OK
                ? from_backup_check(job)
@@ -215,8 +215,8 @@ static enum status keep_first(
         if (wanted != NULL && (found == NULL || !tree_equal(wanted, found))) {
             return ERR(
                 err, REFUSED,
-                "\"%s\" exists already and was not changed: its %s is not what this command asks "
-                "for. If this machine is to begin anew, run: sudo " CTL_NAME " setup --undo",
+                "\"%s\" already exists and was not changed: its %s differs from what this command "
+                "requests. To reset this machine, run: sudo " CTL_NAME " setup --undo",
                 settle_path(ctl), asked[i]);
         }
     }
@@ -259,7 +259,7 @@ static enum status write_beside(
         status = place_file(beside, text->data, &user, NULL, err);
     }
     if (status == STATUS_OK) {
-        (void)printf("For %s there is %s.\n", where, beside);
+        (void)printf("Configuration for %s: %s.\n", where, beside);
     } else if (status == STATUS_REFUSED) {
         (void)printf("%s.\n", err->text); /* It does not matter to the cluster. */
         status = STATUS_OK;
@@ -287,20 +287,22 @@ static void advise_pgbouncer(void)
 
     (void)printf("With PgBouncer 1.24 or later, run `sudo " CTL_NAME
                  " pgbouncer enable` on each node instead.\n"
-                 "With an older one and this file, a prepared statement fails after its "
-                 "transaction, so turn\n"
-                 "them off in each driver. JDBC and psycopg 3 use them by default.\n");
+                 "With an older version and this file, prepared statements fail after their "
+                 "transaction ends,\n"
+                 "so disable them in each driver. JDBC and psycopg 3 use them by default.\n");
     if (layout != NULL && !text_equal(layout->pgbouncer_user, LAYOUT_USER)) {
         (void)printf(
-            "With that file PgBouncer must run as " LAYOUT_USER ", and not as the user %s of its "
-            "package,\nbecause it reads a file of the daemon. docs/pgbouncer.md has the steps.\n",
+            "With that file, PgBouncer must run as " LAYOUT_USER
+            " instead of its package's user %s,\n"
+            "because it reads a file that the daemon writes. See docs/pgbouncer.md for the "
+            "steps.\n",
             layout->pgbouncer_user);
     }
 }
 
 static int write_proxies(void *argument)
 {
-    static const char clients[] = "the machines of your clients";
+    static const char clients[] = "your client machines";
     struct setup *job = argument;
     struct ctl *ctl = job->ctl;
     const struct plan *plan = &job->plan;
@@ -374,9 +376,11 @@ static enum status tell_of_losses(const struct setup *job, struct err *err)
         return STATUS_OK;
     }
     (void)printf(
-        "If %u nodes are lost at once, perhaps no node takes over by itself. For that, commits "
-        "must wait for %u replicas:\n\n    sudo " CTL_NAME
-        " edit-config -s synchronous_node_count=%u\n\n",
+        "If %u nodes are lost at once, automatic failover may not be possible. To allow it, make "
+        "commits wait for %u replicas:\n"
+        "\n"
+        "    sudo " CTL_NAME " edit-config -s synchronous_node_count=%u\n"
+        "\n",
         losses, losses, losses);
     if (cost != NULL) {
         (void)printf("This was not set, because %s.\n", cost);
@@ -391,14 +395,15 @@ static int start(void *argument)
     struct err err;
 
     (void)printf(
-        "%s has its settings%s, in %s.\n", job->plan.nodes[job->plan.self].name,
+        "%s is%s configured in %s.\n", job->plan.nodes[job->plan.self].name,
         is_again ? " already" : "", settle_path(job->ctl));
     if (!is_again) {
         version_tell(&job->choice, &job->plan);
     }
     if (!is_again && plan_waits_across_sites(&job->plan)) {
-        (void)printf("Commits will wait for a replica in another site, so that the loss of a site "
-                     "loses none\n(synchronous_cross_site: prefer_remote).\n");
+        (void)printf(
+            "Commits will wait for a replica at another site, so losing a site loses no commits\n"
+            "(synchronous_cross_site: prefer_remote).\n");
     }
     if (!is_again && plan_losses(&job->plan) > 1 && tell_of_losses(job, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -434,7 +439,7 @@ static enum status survey_planned(const struct setup *job, struct survey *survey
 
     for (uint32_t i = 0; i < job->plan.node_count && status == STATUS_OK; i++) {
         if (member_find(survey->cluster, job->plan.nodes[i].name) == NULL) {
-            status = ERR(err, NOT_FOUND, "%s is no member yet", job->plan.nodes[i].name);
+            status = ERR(err, NOT_FOUND, "%s is not a member yet", job->plan.nodes[i].name);
         }
     }
     /* A new cluster gets its configuration with its first primary. */
@@ -460,11 +465,12 @@ static int tune(void *argument)
     }
     await = await_begin(ctl, SIZES_MS, POLL_MS);
     while (survey_planned(job, &survey, &err) != STATUS_OK) {
-        await_tell(&await, "Waiting for the sizes of the nodes: %s.", err.text);
+        await_tell(&await, "Waiting for the nodes to report their CPUs and memory: %s.", err.text);
         if (!await_more(&await)) {
             (void)printf(
-                "The sizes of the nodes could not be compared: %s.\nWhen all nodes run, tune the "
-                "cluster for the smallest one: sudo " CTL_NAME " tune\n",
+                "Could not compare the CPUs and memory of the nodes: %s.\n"
+                "When all nodes are running, tune the cluster for the smallest one: sudo " CTL_NAME
+                " tune\n",
                 err.text);
             return tuner_give_watchdog(ctl);
         }
@@ -503,17 +509,16 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTIONS_HEADING("For most clusters"),
         OPTION_VALUE(
-            "vip", 0, &choice->vip, "ADDRESS/BITS",
-            "a virtual IP (VIP) that the primary always has"),
+            "vip", 0, &choice->vip, "ADDRESS/BITS", "a virtual IP (VIP) that follows the primary"),
         OPTION_FLAG(
             "tls", 0, &choice->has_tls,
             "clients must use TLS, and the nodes verify each other's certificates"),
         OPTION_VALUE(
             "backup", 0, &choice->backup, "DIR",
-            "pgBackRest makes backups into this directory, which all nodes share"),
+            "back up with pgBackRest to this directory, which all nodes share"),
         OPTION_FLAG(
             "tune", 0, &choice->tunes,
-            "fit PostgreSQL to the smallest node, and use the watchdogs"),
+            "tune PostgreSQL for the smallest node, and use the watchdogs"),
         OPTIONS_HEADING("The cluster and its nodes"),
         OPTION_VALUE("cluster", 0, &choice->scope, "NAME", "the name of the cluster; default ha"),
         OPTION_VALUE(
@@ -525,61 +530,61 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
             "a lost primary is replaced within about this time; default 2, or " PLAN_LONG_TTL
             " with one node"),
         OPTION_LIST(
-            "witness", 0, &choice->witnesses, "NAME", "this node votes and runs no PostgreSQL"),
+            "witness", 0, &choice->witnesses, "NAME",
+            "a node that votes but does not run PostgreSQL"),
         OPTION_VALUE(
             "postgresql", 0, &choice->major, "VERSION",
-            "a version such as 17; default the newest one here"),
+            "a version such as 17; default the newest installed"),
         OPTION_VALUE(
             "bin-dir", 0, &choice->bin_dir, "DIR",
-            "where PostgreSQL's programs are, if no package of Debian, PGDG or Red Hat has them"),
-        OPTION_VALUE("data-dir", 0, &choice->data_dir, "DIR", "where PostgreSQL keeps its data"),
+            "directory of the PostgreSQL binaries, if not from a Debian, PGDG or Red Hat package"),
+        OPTION_VALUE("data-dir", 0, &choice->data_dir, "DIR", "the PostgreSQL data directory"),
         OPTION_VALUE(
             "port", 0, &choice->port, "NUMBER",
-            "of PostgreSQL; default 5432, or with --lost the old one"),
+            "PostgreSQL's port; default 5432, or the old port with --lost"),
         OPTIONS_HEADING("For clients"),
         OPTION_FLAG(
             "pgbouncer", 0, &job.plan.has_pgbouncers,
-            "each node has a PgBouncer, whose clients wait during a planned change"),
+            "use PgBouncer on each node, so clients wait during a planned change"),
         OPTION_VALUE(
             "proxy-vip", 0, &choice->proxy_vip, "ADDRESS/BITS",
-            "an address for the machines with HAProxy; writes keepalived.conf"),
+            "a virtual IP for the HAProxy machines; writes keepalived.conf"),
         OPTION_LIST(
             "tls-name", 0, &choice->tls_names, "HOST",
-            "the same as --tls, and the certificates also have this name or address"),
-        OPTIONS_HEADING("Begin with data that you have"),
+            "like --tls, and add this name or address to the certificates"),
+        OPTIONS_HEADING("Start from existing data"),
         OPTION_FLAG(
             "from-server", 0, &choice->from_server,
-            "begin with the server that runs here; its data directory may follow"),
+            "use the server running here; optionally specify its data directory"),
         OPTION_VALUE(
             "standby-of", 0, &choice->standby_of, "ADDRESS",
-            "follow the cluster on whose node `invite-cluster` waits"),
+            "follow the cluster whose node is running `invite-cluster`"),
         OPTION_VALUE(
             "from-backup", 0, &choice->from_backup, "DIR",
-            "begin with the data of these backups, or of those that pgbackrest.conf names"),
+            "restore from these backups, or from those configured in pgbackrest.conf"),
         OPTION_FLAG(
             "lost", 0, &choice->is_lost,
-            "with --from-backup: the old cluster is lost, and this one takes its stanza"),
+            "with --from-backup: the old cluster is lost, so take over its stanza"),
         OPTION_FLAG(
             "copy", 0, &choice->is_copy,
-            "with --from-backup: the old cluster goes on, and its stanza is only read"),
+            "with --from-backup: the old cluster still runs, so only read its stanza"),
         OPTION_VALUE(
             "stanza", 0, &choice->stanza, "NAME",
-            "of those backups; default the name of the cluster"),
-        OPTION_VALUE(
-            "to", 0, &choice->to, "TIME", "recover them to this time or LSN; default latest"),
-        OPTION_VALUE(
-            "timeline", 0, &choice->timeline, "NUMBER", "recover them along this timeline"),
+            "stanza of the backups; default the cluster name"),
+        OPTION_VALUE("to", 0, &choice->to, "TIME", "recover to this time or LSN; default latest"),
+        OPTION_VALUE("timeline", 0, &choice->timeline, "NUMBER", "recover along this timeline"),
         OPTION_VALUE(
             "superuser", 0, &choice->superuser, "ROLE",
-            "a superuser that they have; default postgres"),
+            "a superuser in the backup; default postgres"),
         OPTION_FLAG(
-            "check", 0, &choice->checks, "with a source of data: only check, and change nothing"),
-        OPTIONS_HEADING("For scripts, and to begin anew"),
+            "check", 0, &choice->checks, "with existing data: only check, and change nothing"),
+        OPTIONS_HEADING("For scripts, and to start over"),
         MEETING_OPTION(&job.meeting),
         OPTION_FLAG(
             "undo", 0, &undoes,
-            "stop this node and move its files aside, so that it can begin anew"),
-        OPTION_FLAG("force", 0, &choice->force, "with --undo, --lost or --from-server: do not ask"),
+            "stop this node and move its files aside, so that you can start over"),
+        OPTION_FLAG(
+            "force", 0, &choice->force, "with --undo, --lost or --from-server: do not prompt"),
     };
     struct operation operation;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
@@ -611,6 +616,6 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
     if (operation_check(&operation) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("Nothing speaks against it so far, and nothing was changed.\n");
+    (void)printf("No problems were found so far, and nothing was changed.\n");
     return CTL_OK;
 }

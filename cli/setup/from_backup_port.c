@@ -18,8 +18,8 @@ void from_backup_announce_port(const struct setup *job)
 {
     if (job->choice.is_lost && job->choice.port == NULL) {
         (void)printf(
-            "PostgreSQL gets its old port if the backup tells it, and otherwise %d. --port chooses "
-            "another one.\n",
+            "PostgreSQL will use its old port if the backup records it, and otherwise %d. Use "
+            "--port to choose another.\n",
             IMPORT_USUAL_PORT);
     }
 }
@@ -44,7 +44,7 @@ static const char *why_not(const struct setup *job, uint16_t port)
         return "a copy has other clients";
     }
     if (choice_owner_of_port(&job->plan, port) != NULL || settle_is_port_used(&address)) {
-        return "the old port is not free here";
+        return "the old port is not available on this machine";
     }
     return NULL;
 }
@@ -63,7 +63,7 @@ static enum status take_port(struct setup *job, uint16_t port, struct err *err)
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         tree_put_path(tree, job->root, paths[i], tree_copy(tree, tree_get(planned, paths[i])));
     }
-    (void)printf("PostgreSQL gets the port %d, which the old server had.\n", port);
+    (void)printf("PostgreSQL will use port %d, as the old server did.\n", port);
     return STATUS_OK;
 }
 
@@ -83,14 +83,15 @@ enum status from_backup_choose_port(struct setup *job, struct err *err)
         return STATUS_OK;
     }
     if (run_process(&run, err) != 0) {
-        return ERR(err, IO, "could not read the port of the old server; give one with --port");
+        return ERR(err, IO, "could not read the port of the old server; specify one with --port");
     }
     if (old.port == IMPORT_USUAL_PORT) {
         return STATUS_OK;
     }
     if (old.port == 0) {
         (void)printf(
-            "The backup does not tell the old port, so PostgreSQL gets %d.\n", IMPORT_USUAL_PORT);
+            "The backup does not record the old port, so PostgreSQL will use port %d.\n",
+            IMPORT_USUAL_PORT);
         return STATUS_OK;
     }
     why = why_not(job, old.port);
@@ -98,7 +99,7 @@ enum status from_backup_choose_port(struct setup *job, struct err *err)
         return take_port(job, old.port, err);
     }
     (void)printf(
-        "The old server had the port %d. PostgreSQL gets %d, because %s.\n", old.port,
+        "The old server used port %d. PostgreSQL will use port %d, because %s.\n", old.port,
         IMPORT_USUAL_PORT, why);
     return STATUS_OK;
 }

@@ -65,8 +65,8 @@ static int name_stanzas(const struct repository *repository, char *names)
     }
     return ctl_error(
         "the repository has no stanza \"%s\"%s%s", repository->backup.stanza,
-        names[0] == '\0' ? ", and no other one. Check its path, and that it is mounted"
-                         : ". Give one of these as --stanza: ",
+        names[0] == '\0' ? " or any other stanza. Check its path, and that it is mounted"
+                         : ". Specify one of these with --stanza: ",
         names);
 }
 
@@ -101,7 +101,8 @@ static bool is_newer(
         backups_free(&theirs);
     }
     if (status != STATUS_OK) {
-        (void)printf("Warning: cannot tell whether the stanza %s is newer: %s\n", name, err.text);
+        (void)printf(
+            "Warning: could not determine whether stanza %s is newer: %s\n", name, err.text);
     }
     return newer;
 }
@@ -140,9 +141,9 @@ static int check_stanza(const struct setup *job, const struct backups *ours)
         return status;
     }
     return ctl_error(
-        "these stanzas have the same database as %s, with newer WAL:%s. Each may be a "
-        "promoted standby cluster, or only a copy. Name the one that was in "
-        "production last with --stanza, even if that is %s",
+        "these stanzas have the same database as %s, with newer WAL:%s. Each may be a promoted "
+        "standby cluster, or only a copy. Use --stanza to specify the one that was last in "
+        "production, even if that is %s",
         own, text.data, own);
 }
 
@@ -160,8 +161,8 @@ static int plan_recovery(void *argument)
     }
     if (repository_read(&repository, &backups, &err) != STATUS_OK) {
         return ctl_error(
-            "%s. In pgbackrest.conf, check the keys of a bucket, and for an encrypted repository "
-            "repo%u-cipher-type and repo%u-cipher-pass",
+            "%s. In pgbackrest.conf, check the access keys if you use a bucket, and "
+            "repo%u-cipher-type and repo%u-cipher-pass if the repository is encrypted",
             err.text, (unsigned)repos_number(&repository.backup),
             (unsigned)repos_number(&repository.backup));
     }
@@ -188,23 +189,23 @@ int from_backup_choose(struct setup *job)
     recovery->backup.stanza = choice->stanza != NULL ? choice->stanza : choice->scope;
     repos_choose(&recovery->backup, backup_access_directory(choice->from_backup));
     if (choice->is_lost == choice->is_copy) {
-        return ctl_error("--from-backup needs either --lost, if this cluster takes the place of "
-                         "the old one, or --copy, if the old one goes on");
+        return ctl_error("--from-backup requires either --lost, if this cluster replaces the old "
+                         "one, or --copy, if the old one keeps running");
     }
     if (choice->is_lost && recovery->backup.other_repo != 0 &&
         (choice->backup == NULL || repos_read_name(choice->backup) != 0)) {
         return ctl_error(
-            "--from-backup %s --lost also needs --backup, with the directory of the new local "
-            "repository, or with the word pgbackrest.conf for its repo1",
+            "--from-backup %s --lost also requires --backup, with the directory of the new local "
+            "repository, or with the word pgbackrest.conf to use repo1 from that file",
             choice->from_backup);
     }
     if (choice->is_copy && text_equal(recovery->backup.stanza, choice->scope)) {
-        return ctl_error("a copy needs a name of its own; give both names, as in: --stanza ha "
+        return ctl_error("a copy needs its own name; specify both names, for example: --stanza ha "
                          "--cluster staging");
     }
     if (choice->timeline != NULL &&
         (!value_count(choice->timeline, &line) || line < 1 || line > UINT32_MAX)) {
-        return ctl_error("--timeline %s: give a number from 1 on", choice->timeline);
+        return ctl_error("--timeline %s: specify a positive integer", choice->timeline);
     }
     recovery->plan = (struct recovery_plan){.line = (uint32_t)line};
     if (place_find_user(&user, &err) != STATUS_OK ||
@@ -220,7 +221,7 @@ int from_backup_choose(struct setup *job)
     text_print(major, sizeof major, "%" PRIu32, recovery->plan.major);
     if (choice->major != NULL && !text_equal(choice->major, major)) {
         return ctl_error(
-            "--postgresql %s: the backup is one of PostgreSQL %s. Begin with that version, and run "
+            "--postgresql %s: the backup is from PostgreSQL %s. Set up with that version, and run "
             "`upgrade` later",
             choice->major, major);
     }
@@ -250,8 +251,8 @@ static int refuse_second_trial(
         text_add(&text, " -mindepth 1 -maxdepth 1 -name 'PG_*' -empty -delete");
     }
     return ctl_error(
-        "another --check uses \"%s\". If that command was killed, run as postgres: cd /; d='%s'; "
-        "%s/pg_ctl stop -D \"$d\"; rm -rf \"$d\"/pg_tblspc/*/PG_* \"$d\"%.*s",
+        "another --check is using \"%s\". If that command was killed, run as postgres: cd /; "
+        "d='%s'; %s/pg_ctl stop -D \"$d\"; rm -rf \"$d\"/pg_tblspc/*/PG_* \"$d\"%.*s",
         trial, trial, job->recovery.programs, (int)text.length, text.data);
 }
 
@@ -279,8 +280,8 @@ static int check_places(void *argument)
         if (!file_is_writable(place) || !place_is_empty(place)) {
             return ctl_error(
                 "the backup has a tablespace in \"%s\". On each node, make that an empty directory "
-                "of the user postgres. Move any files there aside, and do not delete them: they "
-                "may belong to data that `setup --undo` has kept",
+                "owned by postgres. Move any files in it aside, and do not delete them: they may "
+                "belong to data that `setup --undo` kept",
                 place);
         }
         free_mb += links_share_volume(place, above) ? 0 : links_free_bytes(place) / MB;
@@ -289,8 +290,8 @@ static int check_places(void *argument)
         return CTL_OK;
     }
     return ctl_error(
-        "the backup needs %" PRIu64 " MB, and \"%s\" has room for %" PRIu64
-        " MB; make room, or choose another place with --data-dir",
+        "the backup needs %" PRIu64 " MB, but \"%s\" has only %" PRIu64
+        " MB free; free up disk space, or specify another directory with --data-dir",
         needed_mb, recovery->dir, free_mb);
 }
 
@@ -333,8 +334,8 @@ static enum status check_last_wal(
     if (status == STATUS_OK && doubts_time && job->recovery.target.wall_ms > last_ms + SKEW_MS) {
         return ERR(
             err, NOT_FOUND,
-            "the archive does not reach that time, because its last WAL arrived at %s. Give "
-            "--to latest, or an earlier time. If the repository's clock is wrong, add --force",
+            "the archive does not reach that time: its last WAL arrived at %s. Specify --to latest "
+            "or an earlier time. If the repository's clock is wrong, add --force",
             time);
     }
     if (!takes_stanza_over(job)) {
@@ -342,9 +343,9 @@ static enum status check_last_wal(
     }
     if (status == STATUS_OK) {
         (void)printf(
-            "WAL last arrived in the stanza %s at %s. The new cluster takes this stanza over, so "
-            "no node of the old one may run again. The new cluster gets the configuration that the "
-            "backup has, so repeat any later change, such as one of pg_hba.\n",
+            "WAL last arrived in stanza %s at %s. The new cluster takes over this stanza, so no "
+            "node of the old cluster may ever run again. The new cluster uses the configuration in "
+            "the backup, so repeat any later changes, such as to pg_hba.\n",
             repository->backup.stanza, time);
     }
     return status;
@@ -353,7 +354,7 @@ static enum status check_last_wal(
 static bool is_confirmed(const struct setup *job)
 {
     return job->choice.force || job->source.is_recalled ||
-           prompt_confirm("Is the old cluster lost for good?");
+           prompt_confirm("Is the old cluster permanently lost?");
 }
 
 int from_backup_check(struct setup *job)
@@ -370,15 +371,14 @@ int from_backup_check(struct setup *job)
             return CTL_OK;
         }
         return ctl_error(
-            "an earlier run has put data into \"%s\"; give that as --data-dir, or "
-            "run: sudo " CTL_NAME " setup --undo",
+            "an earlier run put data into \"%s\"; specify that directory with --data-dir, or run: "
+            "sudo " CTL_NAME " setup --undo",
             recovery->dir);
     }
     if (job->plan.data_dir[0] != '/' ||
         !text_copy(recovery->dir, sizeof recovery->dir, job->plan.data_dir)) {
         return ctl_error(
-            "--data-dir: give a path that begins with /, and has fewer than %d bytes",
-            DIRS_PATH_SIZE);
+            "--data-dir: specify an absolute path shorter than %d bytes", DIRS_PATH_SIZE);
     }
     if ((from_backup_keeps_stanza(job) &&
          (repository_check_directory(&repository, &err) != STATUS_OK ||
@@ -527,7 +527,7 @@ static int discard_for_good(void *argument)
         status = dirs_each(tablespaces.items[i].place, remove_if_unused, NULL, &err);
     }
     if (status != STATUS_OK) {
-        (void)printf("Warning: a tablespace may keep an empty folder: %s\n", err.text);
+        (void)printf("Warning: an empty directory may remain in a tablespace: %s\n", err.text);
     }
     return CTL_OK;
 }
@@ -553,8 +553,8 @@ static int explain_failure(const struct recovery *recovery, const struct err *er
         return ctl_fail(err);
     }
     return ctl_error(
-        "this machine needs the locales of the old ones, and --superuser if their superuser was "
-        "not %s. PostgreSQL says: %s",
+        "this machine needs the same locales as the old machines. If their superuser was not %s, "
+        "specify --superuser. PostgreSQL reports: %s",
         recovery->user, refusal);
 }
 
@@ -580,7 +580,8 @@ static int fetch(void *argument)
     }
     import_check_parameters(recovery, &lacks);
     if (lacks && recovery->is_trial) {
-        return ctl_error("this machine lacks what the warnings above name; install that first");
+        return ctl_error(
+            "this machine is missing what the warnings above list; install that first");
     }
     return CTL_OK;
 }
@@ -593,12 +594,12 @@ static int try_recovery(struct setup *job, const char *dir)
     int status;
 
     if (!text_copy(job->recovery.dir, sizeof job->recovery.dir, dir)) {
-        return ctl_error("--data-dir: give a shorter path");
+        return ctl_error("--data-dir: specify a shorter path");
     }
-    (void)printf(
-        "The quick checks have passed. A trial recovery now checks the time, the extensions and "
-        "the locales.\nThe trial takes as long as the real recovery, and is then removed. Ctrl-C "
-        "ends it.\n");
+    (void)printf("The quick checks passed. A trial recovery now checks the target time, extensions "
+                 "and locales.\n"
+                 "It takes as long as the real recovery, and its data are then removed. Press "
+                 "Ctrl-C to cancel.\n");
     if (place_find_user(&user, &err) != STATUS_OK ||
         place_make_dirs(dir, &user, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -611,7 +612,7 @@ static int try_recovery(struct setup *job, const char *dir)
         status = source_try_settings(job);
     }
     if (as_postgres(job, discard_for_good) != CTL_OK || rmdir(dir) != 0) {
-        return ctl_error("could not remove \"%s\"; remove it yourself", dir);
+        return ctl_error("could not remove \"%s\"; remove it manually", dir);
     }
     return status;
 }
@@ -622,8 +623,7 @@ int from_backup_fetch(void *argument)
 
     /* The question may have waited for a long time, and only our own files may be discarded. */
     if (!job->source.is_recalled && !place_is_empty(job->recovery.dir)) {
-        (void)ctl_error(
-            "\"%s\" is not empty any more; choose another --data-dir", job->recovery.dir);
+        (void)ctl_error("\"%s\" is no longer empty; choose another --data-dir", job->recovery.dir);
         return OPERATION_ENDED;
     }
     return as_postgres(job, fetch);

@@ -45,7 +45,7 @@ int server_capture(const char *dir, int (*print)(void *), void *argument, struct
     }
     if (text_overflowed(output)) {
         return ctl_error(
-            "the configuration of \"%s\" has more than %zu bytes; shorten it", dir, output->size);
+            "the configuration of \"%s\" is larger than %zu bytes; shorten it", dir, output->size);
     }
     return CTL_OK;
 }
@@ -85,15 +85,16 @@ static int advise_login(const struct server *server, const char *port, const str
 {
     if (server->user.username != NULL) {
         return ctl_error(
-            "%s. This command logs in through the Unix socket, so begin postgresql.pg_hba with "
-            "\"local all %s md5\", by `" CTL_NAME " edit-config`",
+            "%s. This command logs in through the Unix socket, so add \"local all %s md5\" at the "
+            "top of postgresql.pg_hba, using `" CTL_NAME " edit-config`",
             why->text, server->user.username);
     }
     return ctl_error(
-        "%s.\nThis command logs in as postgres through the Unix socket. Begin pg_hba.conf with "
-        "\"local all postgres peer\", and reload the server.\nIf postgres is to give a password, "
-        "put \"*:%s:*:postgres:PASSWORD\" into ~postgres/.pgpass instead. That file must belong to "
-        "postgres, with the mode 0600",
+        "%s.\n"
+        "This command logs in as postgres through the Unix socket. Add \"local all postgres peer\" "
+        "at the top of pg_hba.conf, and reload the server.\n"
+        "To log in with a password instead, add \"*:%s:*:postgres:PASSWORD\" to ~postgres/.pgpass. "
+        "That file must be owned by postgres and have mode 0600",
         why->text, port);
 }
 
@@ -107,7 +108,7 @@ static int print_answer(void *argument)
     struct err err;
 
     if (server_find_socket(question->server->dir, &postmaster, &err) != STATUS_OK) {
-        return ctl_error("%s. The server must run", err.text);
+        return ctl_error("%s. The server must be running", err.text);
     }
     if (query_connect(settings, make_login(question, &postmaster, settings), &query, &err) !=
         STATUS_OK) {
@@ -134,7 +135,7 @@ struct node *server_ask(const struct server *server, const char *database, const
         return NULL;
     }
     if (tree_json_parse(&server->ctl->tree, json.data, json.length, &answer, &err) != STATUS_OK) {
-        (void)ctl_error("could not read an answer of the database %s: %s", database, err.text);
+        (void)ctl_error("could not read a query result from database %s: %s", database, err.text);
         return NULL;
     }
     return answer;
@@ -150,7 +151,7 @@ static int run_secret(void *argument)
     enum status status;
 
     if (server_find_socket(question->server->dir, &postmaster, &err) != STATUS_OK) {
-        return ctl_error("%s. The server must run", err.text);
+        return ctl_error("%s. The server must be running", err.text);
     }
     pq = sql_pq_create(settings, make_login(question, &postmaster, settings));
     status = server_run_secret(pq, question->sql, SERVER_PATIENCE_MS, &err);

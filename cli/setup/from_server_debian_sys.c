@@ -179,7 +179,7 @@ static enum status unmark(const struct server *server, const char *path, struct 
     if (!file_exists(path) || text_equal(now, out.data)) {
         return file_rename(original, path, err);
     }
-    (void)printf("Somebody has changed %s meanwhile, and that takes effect now.\n", path);
+    (void)printf("%s was edited after setup, and those changes take effect now.\n", path);
     text_init(&out, out.data, out.size);
     add_unmarked(now, &out);
     if (!text_equal(now, out.data) && write_like(path, path, &out, err) != STATUS_OK) {

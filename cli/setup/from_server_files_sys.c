@@ -102,8 +102,8 @@ static enum status read_slot(const char *dir, struct slot_summary *slot, struct 
     }
     return ERR(
         err, IO,
-        "%s. PostgreSQL does not start without this file of a replication slot. Repair it, or "
-        "drop the slot if nobody needs it, and run this command again",
+        "%s. PostgreSQL cannot start without this replication slot file. Repair it, or drop the "
+        "slot if it is not needed, and run this command again",
         why.text);
 }
 
@@ -151,7 +151,7 @@ static enum status drop_if_new_and_physical(
     if (slot.is_logical) {
         return STATUS_OK;
     }
-    (void)printf("The physical slot %s is dropped, because it came with the cluster.\n", name);
+    (void)printf("Dropping physical slot %s, because it was created for the cluster.\n", name);
     /* Without the new name, a crash could leave a slot that lacks its file. */
     if (file_remove_tree(half_dropped, err) != STATUS_OK ||
         file_rename(path, half_dropped, err) != STATUS_OK) {
@@ -189,7 +189,8 @@ static enum status set_parameter(
     const char *before;
 
     (void)printf(
-        "The data need %s = %s, which holds until ALTER SYSTEM RESET %s.\n", name, value, name);
+        "The data require %s = %s, which stays in effect until you run ALTER SYSTEM RESET %s.\n",
+        name, value, name);
     if (server_read_text(ctl, AUTO_CONF, &before, err) != STATUS_OK) {
         return err->status;
     }

@@ -23,7 +23,7 @@ static const char *find_data(struct ctl *ctl, const char *configuration)
     struct err err;
 
     if (pgconf_read(&conf, configuration, &err) != STATUS_OK) {
-        (void)printf("Warning: %s. So that server may be overlooked.\n", err.text);
+        (void)printf("Warning: %s. That server may not be detected.\n", err.text);
     }
     named = node_text(tree_child(conf.parameters, "data_directory"));
     if (named != NULL) {
@@ -98,10 +98,13 @@ void server_warn_of_databases(struct ctl *ctl)
         struct err err;
 
         if (dirs_each(base, look_at_database, &is_used, &err) != STATUS_OK) {
-            (void)printf("Warning: %s. Only --from-server takes a database along.\n", err.text);
+            (void)printf(
+                "Warning: %s. An existing database is imported only with --from-server.\n",
+                err.text);
         } else if (is_used) {
             (void)printf(
-                "Warning: %s has a database, which only --from-server takes along.\n", dir->text);
+                "Warning: %s contains a database, which is imported only with --from-server.\n",
+                dir->text);
         }
     }
 }

@@ -122,12 +122,13 @@ static int start_daemon(void *job)
         return CTL_FAILED;
     }
     while (find_primary(server->ctl, &cluster)[0] == '\0') {
-        await_tell(&await, "The server is still down. `" CTL_NAME " list` says why.");
+        await_tell(&await, "The server is still down. `" CTL_NAME " list` shows why.");
         if (!await_more(&await)) {
             return ctl_error("the server is down; read the daemon's log, or run `setup --undo`");
         }
     }
-    (void)printf("The server takes writes again. `list` shows how the others copy it.\n");
+    (void)printf("The server accepts writes again. `list` shows the progress of copying it to the "
+                 "other nodes.\n");
     return CTL_OK;
 }
 
@@ -180,7 +181,7 @@ static const struct operation_field fields[] = {
 static void advise(const void *job)
 {
     if (!server_may_run(((const struct server *)job)->dir)) {
-        (void)printf("The server is down. Remove the cause, and run the same command again.\n");
+        (void)printf("The server is down. Fix the cause, and run the same command again.\n");
     }
 }
 
@@ -224,8 +225,9 @@ int server_move(struct server *server)
         return CTL_FAILED;
     }
     if (!tree_equal(now, server->facts)) {
-        return ctl_error("the server's configuration has changed since this command began, so it "
-                         "runs as before. Run `setup --undo` on each node, and begin again");
+        return ctl_error(
+            "the server's configuration changed after this command started, so the server keeps "
+            "running as before. Run `setup --undo` on each node, and start again");
     }
     return operation_begin(&move);
 }
@@ -240,8 +242,9 @@ int server_note(void)
 /* In a pause no other node takes over, so this one keeps the newest data. */
 static int hold_primary(struct ctl *ctl, const char *self)
 {
-    static const char question[] = "No primary answers, so another node may have newer data.\n"
-                                   "Was this node the last primary, and are all others stopped?";
+    static const char question[] =
+        "No primary responds, so another node may have newer data.\n"
+        "Was this node the last primary, and are all other nodes stopped?";
     struct node *cluster = NULL;
     const char *primary = find_primary(ctl, &cluster);
     struct err err;
@@ -274,12 +277,12 @@ static int give_back(const struct server *server, const struct node *root, bool 
         return CTL_FAILED;
     }
     (void)printf(
-        "This pauses the cluster, and restarts the server alone, with its former\n"
-        "configuration. What edit-config and ALTER SYSTEM have set since then moves to\n"
-        "%s/" SERVER_KEPT_DIR ". Afterwards run `setup --undo` on the other nodes.\n",
+        "This pauses the cluster and restarts the server as a standalone server with its former\n"
+        "configuration. Later changes made with edit-config and ALTER SYSTEM are moved to\n"
+        "%s/" SERVER_KEPT_DIR ". Afterwards, run `setup --undo` on the other nodes.\n",
         server->dir);
     undo_name_backups(server->ctl, root);
-    if (!force && !prompt_confirm("Give the server back?")) {
+    if (!force && !prompt_confirm("Revert to a standalone server?")) {
         return CTL_FAILED;
     }
     if (may_serve && hold_primary(server->ctl, member_field(root, "name")) != CTL_OK) {

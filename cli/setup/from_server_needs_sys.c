@@ -59,7 +59,9 @@ static int check_place(const char *dir, unsigned long long bytes, bool makes)
         *strrchr(above, '/') = '\0';
     }
     if (volume.f_bavail * volume.f_frsize < bytes) {
-        return ctl_error("\"%s\" lacks room for %llu MB; mount a larger volume", dir, bytes >> 20);
+        return ctl_error(
+            "\"%s\" does not have enough disk space for %llu MB; mount a larger volume", dir,
+            bytes >> 20);
     }
     if (makes && (place_find_user(&user, &err) != STATUS_OK ||
                   place_make_dirs(dir, &user, &err) != STATUS_OK)) {
@@ -84,14 +86,16 @@ int server_check_needs(const struct node *root, bool makes)
         const bool is_path = at->key[0] == '/';
 
         if (bytes == 0 && !(is_path ? file_exists(at->key) : programs_know_locale(at->key))) {
-            status = ctl_error("the database uses the %s %s; install it here", at->text, at->key);
+            status = ctl_error(
+                "the database uses the %s %s; install it on this machine", at->text, at->key);
         } else if (bytes > 0 && server_read_version(data_dir) == 0) {
             status |= check_place(is_path ? at->key : data_dir, bytes, makes && is_path);
         }
     }
     SERVER_EACH (root, "postgresql.parameters") {
         if (server_is_path(at) && strpbrk(at->text, ",:") == NULL && !file_exists(at->text)) {
-            status = ctl_error("%s is \"%s\"; give this machine its own there", at->key, at->text);
+            status = ctl_error(
+                "%s is \"%s\", which does not exist on this machine; create it", at->key, at->text);
         }
     }
     return status;

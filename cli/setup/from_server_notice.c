@@ -51,24 +51,25 @@ static const char unlogged_sql[] =
 void server_tell_plan(const struct server *server, const struct plan *plan)
 {
     (void)printf(
-        "The server of %s becomes the primary. Its data, roles and passwords stay.\n"
-        "- It serves until the other nodes have joined, and then restarts once.\n"
+        "The server in %s becomes the primary. It keeps its data, roles and passwords.\n"
+        "- It keeps running until the other nodes have joined, and then restarts once.\n"
         "- From then on only " PRODUCT_NAME " starts it, and it listens on all addresses.\n"
         "- It gets the roles " SERVER_SUPERUSER " and " SERVER_REPLICATOR
         ", and at least 10 WAL senders and slots.\n"
         "- Its parameters, pg_hba, pg_ident and slots move into the cluster's configuration.\n",
         server->dir);
     if (plan->is_synchronous) {
-        (void)printf("- Commits wait for a replica, as soon as one has its copy.\n");
+        (void)printf(
+            "- Commits wait for a replica as soon as one has finished copying the data.\n");
     }
     if (member_flag(server->facts, "archives")) {
-        (void)printf("- Each node must be able to archive as it does.\n");
+        (void)printf("- Each node must be able to archive WAL in the same way as this server.\n");
     }
 }
 
 static void tell_address(const struct server *server, const struct plan *plan)
 {
-    (void)printf("- After a change of primary this machine takes no writes. ");
+    (void)printf("- After a change of primary, this machine no longer accepts writes. ");
     if (plan->vip != NULL) {
         (void)printf("Move clients and jobs to %.*s.\n", (int)strcspn(plan->vip, "/"), plan->vip);
     } else {
@@ -76,10 +77,12 @@ static void tell_address(const struct server *server, const struct plan *plan)
     }
     if (server_keeps_certificate(server, plan)) {
         (void)printf("- The server keeps its certificate. On another node, a client that verifies "
-                     "meets the\n  certificate that this other machine has at the same path.\n");
+                     "the server\n"
+                     "  sees the certificate that is stored at the same path on that node.\n");
     } else if (plan->tls != NULL) {
-        (void)printf("- The server gets a new certificate.\n"
-                     "  A client that verifies needs the output of `tls authority`.\n");
+        (void)printf(
+            "- The server gets a new certificate.\n"
+            "  Clients that verify it need the CA certificate that `tls authority` prints.\n");
     }
 }
 
@@ -87,28 +90,31 @@ static void tell_logins(const struct node *local, const struct node *logins, boo
 {
     if (tree_get(local, "roles") != NULL && !is_reached) {
         (void)printf(
-            "- No other machine can connect today, so the VIP and the other nodes will refuse the\n"
-            "  roles below. Afterwards, add this line with `edit-config`, narrowed to what they "
-            "need.\n  samenet stands for the networks of the nodes.\n"
+            "- No other machine can connect now, so the VIP and the other nodes will refuse the\n"
+            "  roles below. After setup, add this rule with `edit-config`, restricted to what they "
+            "need.\n"
+            "  samenet means the networks of the nodes.\n"
             "      host all %s samenet %s\n",
             member_field(local, "roles"), member_field(local, "method"));
     } else if (tree_get(local, "roles") != NULL) {
         (void)printf(
-            "- No rule of pg_hba admits the roles below over the network, so the floating address\n"
-            "  and the other nodes refuse them. Add this line, narrowed to what they need, to\n"
+            "- No pg_hba rule allows the roles below to connect over the network, so the virtual "
+            "IP\n"
+            "  and the other nodes will refuse them. Add this rule, restricted to what they need, "
+            "to\n"
             "  %s and reload, or add it later with `edit-config`.\n"
-            "  samenet stands for the networks of the nodes.\n"
+            "  samenet means the networks of the nodes.\n"
             "      host all %s samenet %s\n",
             member_field(logins, "file"), member_field(local, "roles"),
             member_field(local, "method"));
     }
     if (member_flag(logins, "has_peer")) {
-        (void)printf("- A login by `peer` cannot follow the primary, because it needs the socket "
-                     "of this machine.\n");
+        (void)printf("- `peer` logins cannot follow the primary, because they need this machine's "
+                     "Unix socket.\n");
     }
     if (member_flag(logins, "has_peer") && tree_get(logins, "without_password") != NULL) {
         (void)printf(
-            "  These roles have no password for a login over the network: %s\n",
+            "  These roles have no password for logging in over the network: %s\n",
             member_field(logins, "without_password"));
     }
 }
@@ -117,8 +123,9 @@ static void tell_unlogged(const struct node *tables)
 {
     for (const struct node *at = tables->first; at != NULL; at = at->next) {
         (void)printf(
-            "- The restart may empty these unlogged tables of %s, and a change of primary does.\n"
-            "  ALTER TABLE ... SET LOGGED keeps their rows: %s\n",
+            "- The restart may empty these unlogged tables in %s, and a change of primary always "
+            "does.\n"
+            "  To keep their rows, run ALTER TABLE ... SET LOGGED: %s\n",
             at->key, at->text);
     }
 }
@@ -127,15 +134,15 @@ static void tell_replication(const struct server *server, const struct node *too
 {
     if (tree_get(tools, "readers") != NULL) {
         (void)printf(
-            "- The replicas and subscribers at these addresses do not become nodes by "
-            "themselves: %s\n",
+            "- The replicas and subscribers at these addresses do not become nodes automatically: "
+            "%s\n",
             member_field(tools, "readers"));
     }
     if (server_first(server->facts, "slots") != NULL) {
-        (void)printf(
-            "- Each replication slot keeps WAL on all nodes, and comes back if SQL drops it. When "
-            "its reader\n  goes, as a replica does whose machine becomes a node, remove it with "
-            "its command:\n");
+        (void)printf("- Each replication slot retains WAL on all nodes, and is recreated if you "
+                     "drop it in SQL. When a\n"
+                     "  slot is no longer used, for example because its replica becomes a node, "
+                     "remove it as follows:\n");
     }
     SERVER_EACH (server->facts, "slots") {
         (void)printf("      sudo " CTL_NAME " edit-config -s slots.%s=null\n", at->key);
@@ -147,26 +154,29 @@ static void tell_replication(const struct server *server, const struct node *too
         }
     }
     (void)printf(
-        "- Add each later slot to `slots`. Otherwise a change of primary loses it, and the daemon\n"
-        "  drops a physical one that nobody reads.\n");
+        "- Add each new slot to `slots`. Otherwise it is lost when the primary changes, and the\n"
+        "  daemon drops a physical slot that is not in use.\n");
 }
 
 static void tell_tools(const struct server *server, const struct node *tools)
 {
     (void)printf("- Use `" CTL_NAME " reload` and `" CTL_NAME
-                 " restart` in place of the server's service and of pg_ctl.\n"
+                 " restart` instead of the server's service and pg_ctl.\n"
                  "- The server loses its environment variables. If it needs any, set\n"
                  "  them in postgresql.environment.\n");
     if (!member_flag(tools, "collects_log")) {
-        (void)printf("- What the server wrote to its log file goes to `journalctl -u " PRODUCT_NAME
-                     "`.\n");
+        (void)printf(
+            "- Messages that went to the server's log file now go to `journalctl -u " PRODUCT_NAME
+            "`.\n");
     }
     if (server_is_debians(server)) {
         (void)printf(
-            "- The files in " SERVER_DEBIAN "%s become unused, and pg_ctlcluster neither starts\n"
-            "  nor reloads the server. pg_lsclusters still shows whether it runs.\n"
+            "- The files in " SERVER_DEBIAN
+            "%s are no longer used, and pg_ctlcluster neither starts\n"
+            "  nor reloads the server. pg_lsclusters still shows whether it is running.\n"
             "- pg_dropcluster would still delete the data, with --stop or while the server is "
-            "down.\n  A purge of PostgreSQL's package would too.\n",
+            "down.\n"
+            "  So would purging the PostgreSQL package.\n",
             server_former(server, "debian"));
     }
 }
@@ -184,7 +194,7 @@ static int tell_clients(
     if (local == NULL || logins == NULL || unlogged == NULL) {
         return CTL_FAILED;
     }
-    (void)printf("What clients and jobs will notice:\n");
+    (void)printf("What changes for clients and jobs:\n");
     tell_address(server, plan);
     (void)reach_narrow(&server->ctl->tree, reach, tree_get(server->facts, "pg_hba"), true);
     tell_logins(local, logins, is_reached);
@@ -201,7 +211,7 @@ int server_tell_effects(const struct server *server, const struct plan *plan)
         tell_clients(server, plan, &reach) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("What tools will notice:\n");
+    (void)printf("What changes for tools:\n");
     tell_replication(server, tools);
     tell_tools(server, tools);
     return CTL_OK;

@@ -72,14 +72,14 @@ static int add_rule(
     }
     if (!import_is_utf8(line)) {
         return ctl_error(
-            SERVER_REFUSAL "%s, line %u: the rule is not in UTF-8, as the cluster's configuration "
-                           "must be; convert it, and reload",
+            SERVER_REFUSAL "%s, line %u: the rule is not in UTF-8, which the cluster's "
+                           "configuration requires; convert it, and reload",
             reader->path, number);
     }
     if (needs_file) {
         return ctl_error(
-            SERVER_REFUSAL "%s, line %u: other nodes lack the file that this line names; put the "
-                           "content in its place, and reload",
+            SERVER_REFUSAL "%s, line %u: this line refers to a file that the other nodes do not "
+                           "have; replace the reference with the file's contents, and reload",
             reader->path, number);
     }
     if (strchr(line, '"') == NULL) {

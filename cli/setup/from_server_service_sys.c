@@ -133,7 +133,7 @@ int server_drop_address(const char *vip)
     struct err err;
 
     if (!ip_parse(DIRS_PATH("%.*s", (int)strcspn(vip, "/"), vip), &wanted)) {
-        return ctl_error("the vip \"%s\" is no address; correct it in the settings file", vip);
+        return ctl_error("the vip \"%s\" is not an address; correct it in the settings file", vip);
     }
     if (getifaddrs(&all) != 0) {
         return ctl_error("could not list the addresses of this machine: %s", strerror(errno));

@@ -39,15 +39,16 @@ static const char *find_only_running(struct ctl *ctl)
         }
         if (found != NULL) {
             (void)ctl_error(
-                "PostgreSQL runs in \"%s\" and in \"%s\"; choose one with --from-server DIR", found,
-                dir->text);
+                "PostgreSQL is running in both \"%s\" and \"%s\"; choose one with --from-server "
+                "DIR",
+                found, dir->text);
             return NULL;
         }
         found = dir->text;
     }
     if (found == NULL) {
-        (void)ctl_error("no PostgreSQL runs that a package has made; start it, or give its data "
-                        "directory with --from-server DIR");
+        (void)ctl_error("no PostgreSQL server created by a package is running; start it, or "
+                        "specify its data directory with --from-server DIR");
     }
     return found;
 }
@@ -69,20 +70,22 @@ static int find_server(struct ctl *ctl, const char *typed)
     }
     if (dir[0] != '/' || !server_may_run(dir)) {
         return ctl_error(
-            "no PostgreSQL runs in \"%s\"; start it, and give the absolute path of its data "
-            "directory",
+            "PostgreSQL is not running in \"%s\"; start it, and specify the absolute path of its "
+            "data directory",
             dir);
     }
     if (server_read_version(dir) < OLDEST_MAJOR) {
         return ctl_error("first upgrade \"%s\" to PostgreSQL %d or later", dir, OLDEST_MAJOR);
     }
     if (!belongs_to_postgres(dir)) {
-        return ctl_error("the daemon runs as postgres, so first give \"%s\" to that user", dir);
+        return ctl_error(
+            "the daemon runs as postgres, so first make that user the owner of \"%s\"", dir);
     }
     if (file_exists(server_print(ctl, "%s/patroni.dynamic.json", dir)) ||
         file_exists(settle_path(ctl)) || this_node_was_member(PLAN_STORE_DIR)) {
-        return ctl_error("this machine is a node already; run `setup --undo`, or for Patroni "
-                         "`adopt`. If Patroni is gone, remove its patroni.dynamic.json");
+        return ctl_error(
+            "this machine is already a node; run `setup --undo`, or `adopt` if it is a Patroni "
+            "node. If Patroni is no longer used, remove its patroni.dynamic.json");
     }
     server = (struct server){.ctl = ctl, .dir = dir, .unit = server_find_unit(ctl, dir)};
     server.facts = server_survey(&server);
@@ -102,7 +105,7 @@ int server_choose(struct setup *job)
         if (is_new) {
             server_warn_of_databases(job->ctl);
         }
-        return server.dir == NULL ? CTL_OK : ctl_error("give --from-server again, or --undo");
+        return server.dir == NULL ? CTL_OK : ctl_error("specify --from-server again, or --undo");
     }
     if ((is_new || server.dir == NULL) && find_server(job->ctl, choice->data_dir) != CTL_OK) {
         return CTL_FAILED;
@@ -110,7 +113,7 @@ int server_choose(struct setup *job)
     job->plan.port = member_field(server.facts, "port");
     choice->data_dir = server.dir;
     if (choice->backup != NULL && member_flag(server.facts, "archives")) {
-        return ctl_error("the server archives already; leave out --backup, see `backup enable`");
+        return ctl_error("the server already archives WAL; omit --backup, and see `backup enable`");
     }
     return server_take_major(job, server.facts);
 }
@@ -121,7 +124,7 @@ int server_take_major(struct setup *job, const struct node *facts)
 
     job->choice.major = member_field(facts, "major");
     if (typed != NULL && !text_equal(typed, job->choice.major)) {
-        return ctl_error("the data need PostgreSQL %s; leave out --postgresql", job->choice.major);
+        return ctl_error("the data require PostgreSQL %s; omit --postgresql", job->choice.major);
     }
     return CTL_OK;
 }
@@ -158,13 +161,13 @@ static int check_settings(const struct setup *job)
         if (problems.items[i].is_error) {
             /* The first word is a line of that variable, which the user has never seen. */
             (void)ctl_error(
-                "the settings of this node would be wrong:%s", text + strcspn(text, " "));
+                "the settings of this node would be invalid:%s", text + strcspn(text, " "));
         }
     }
     (void)fprintf(
-        stderr, "These settings hold the parameters, slots, pg_hba and pg_ident of the server that "
-                "has the data.\n"
-                "Correct or shorten them there, and reload that server.\n");
+        stderr,
+        "These settings contain the parameters, slots, pg_hba and pg_ident of the source server.\n"
+        "Correct or shorten them on that server, and reload it.\n");
     return CTL_FAILED;
 }
 
@@ -203,7 +206,7 @@ int server_accept(struct setup *job)
 {
     struct err err;
 
-    if (!job->choice.force && !prompt_confirm("Make a cluster of this server?")) {
+    if (!job->choice.force && !prompt_confirm("Convert this server to a cluster?")) {
         return CTL_FAILED;
     }
     return settle_make_dirs(job->ctl, job->root, &err) == STATUS_OK ? server_note()
@@ -249,13 +252,13 @@ static const char *why_not_ready(const struct plan *plan, uint32_t node, uint32_
     const enum status greeting = greet(plan, node);
 
     if (greeting == STATUS_REFUSED) {
-        return "has another program or cluster at port 2222";
+        return "has another program or cluster on port 2222";
     }
     if (greeting != STATUS_OK) {
-        return "does not answer at port 2222; start its daemon, or open its firewall";
+        return "does not respond on port 2222; start its daemon, or open its firewall";
     }
     if ((callers & (1U << node)) == 0) {
-        return "does not reach port 2222 here; open the firewall";
+        return "cannot reach port 2222 on this machine; open the firewall";
     }
     return NULL;
 }
@@ -268,7 +271,8 @@ static const char *find_late_node(const struct plan *plan, uint32_t callers, str
 
         if (why != NULL) {
             await_tell(
-                await, "The server runs as before, because %s %s.", plan->nodes[i].name, why);
+                await, "The server keeps running as before, because %s %s.", plan->nodes[i].name,
+                why);
             return plan->nodes[i].name;
         }
     }
@@ -285,7 +289,7 @@ static int await_partners(const struct plan *plan)
 
     if (listen_open(plan->nodes[plan->self].address, RAFT_PORT, PLAN_NODES_MAX, &port, &err) !=
         STATUS_OK) {
-        return ctl_error("%s. Stop the program that has this port, and try again", err.text);
+        return ctl_error("%s. Stop the program that uses this port, and try again", err.text);
     }
     do {
         callers |= take_call(plan, port.fds[0]);
@@ -293,7 +297,7 @@ static int await_partners(const struct plan *plan)
     } while (late != NULL && await_more(&await));
     listen_close(&port);
     if (late != NULL) {
-        return ctl_error("%s is not ready, so the server runs as before; try again", late);
+        return ctl_error("%s is not ready, so the server keeps running as before; try again", late);
     }
     return CTL_OK;
 }
@@ -343,7 +347,8 @@ enum status server_join(struct ctl *ctl, const struct node *sent, const char *te
     }
     if (locale_check(root) != CTL_OK ||
         (tree_get(root, SERVER_NEEDS) != NULL && server_check_needs(root, true) != CTL_OK)) {
-        return ERR(err, REFUSED, "this machine has not joined; mend that, and run `join` again");
+        return ERR(
+            err, REFUSED, "this machine did not join; fix the errors above, and run `join` again");
     }
     return settle_write(ctl, root, tree_equal(root, sent) ? text : NULL, SETTLE_ALONE, err);
 }

@@ -12,8 +12,8 @@
 #define TIMESCALE_WORKERS "timescaledb.max_background_workers"
 
 #define OLD_SOURCE   "it may fetch from the old cluster or its archive"
-#define OLD_PLACE    "it names a place on the old machines"
-#define OLD_READERS  "nobody reads the slots of a copy, so they would fill its disk"
+#define OLD_PLACE    "it refers to a location on the old machines"
+#define OLD_READERS  "the slots of a copy have no consumers, so they would fill its disk"
 #define OLD_PROGRAMS "its programs may act on production"
 
 /* The settings that a new cluster leaves behind. import_parameters.c has the parameters. */
@@ -24,8 +24,8 @@ static const struct left_setting {
     const char *why;
 } left_settings[] = {
   /* clang-format off */
-    {NULL, "pause",           IMPORT_OF_BACKUP, "a paused cluster starts no primary"},
-    {NULL, "standby_cluster", IMPORT_OF_BACKUP, "the new cluster takes writes itself"},
+    {NULL, "pause",           IMPORT_OF_BACKUP, "a paused cluster does not start a primary"},
+    {NULL, "standby_cluster", IMPORT_OF_BACKUP, "the new cluster accepts writes itself"},
     {NULL, BACKUP_SECTION,    IMPORT_IS_COPY,   "a copy only reads the old stanza"},
     {NULL,         "slots",                       IMPORT_IS_COPY,   OLD_READERS},
     {NULL,         "permanent_slots",             IMPORT_IS_COPY,   OLD_READERS},
@@ -45,7 +45,7 @@ static const struct left_setting {
 static void leave_out(struct node *map, const char *key, const char *why)
 {
     if (map != NULL && map->kind == NODE_MAP && tree_remove(map, key)) {
-        (void)printf("- The setting %s is left out, because %s.\n", key, why);
+        (void)printf("- The setting %s is omitted, because %s.\n", key, why);
     }
 }
 
@@ -71,7 +71,8 @@ static void stop_jobs(struct ctl *ctl, struct node *parameters, const struct nod
         }
         if (runs_jobs(name)) {
             (void)printf(
-                "The jobs of %s are off. To turn them on, add it to shared_preload_libraries.\n",
+                "The jobs of %s are disabled. To enable them, add it to "
+                "shared_preload_libraries.\n",
                 name + strspn(name, " "));
         } else {
             text_addf(&kept, "%s%s", kept.length == 0 ? "" : ",", name);
@@ -79,8 +80,8 @@ static void stop_jobs(struct ctl *ctl, struct node *parameters, const struct nod
     }
     tree_put(&ctl->tree, parameters, libraries->key, tree_string(&ctl->tree, kept.data));
     if (strstr(kept.data, "timescaledb") != NULL) {
-        (void)printf("The jobs of timescaledb are off. To turn them on, raise " TIMESCALE_WORKERS
-                     ".\n");
+        (void)printf(
+            "The jobs of timescaledb are disabled. To enable them, raise " TIMESCALE_WORKERS ".\n");
         ctl_put_text(ctl, parameters, TIMESCALE_WORKERS, "0");
     }
 }
@@ -131,7 +132,7 @@ static enum status let_nodes_in(
 
     while (!plan->demands_tls && hba_list_next(&list, &rule)) {
         if (rule.type == HBA_TYPE_HOSTSSL || rule.type == HBA_TYPE_HOSTNOSSL) {
-            return ERR(err, REFUSED, "the old pg_hba has lines for TLS, so add --tls");
+            return ERR(err, REFUSED, "the old pg_hba has rules for TLS, so add --tls");
         }
     }
     tree_append(old, tree_string(tree, "local all postgres peer")); /* For the daemon. */
@@ -166,7 +167,7 @@ static void yield_to_options(
         (void)tree_remove(schedule, "require_mark");
     }
     if (choice->mode != NULL) {
-        leave_mode_out(config, "--mode takes its place");
+        leave_mode_out(config, "--mode replaces it");
     } else if (plan->node_count == 1) {
         leave_out(config, "synchronous_mode_strict", "a single node has no replica to wait for");
     }

@@ -41,7 +41,7 @@ static enum status read_parameters(
     }
     for (const struct node *at = conf->missing->first; at != NULL; at = at->next) {
         (void)printf(
-            "Warning: the backup lacks \"%s\", so its parameters are left out.\n", at->text);
+            "Warning: \"%s\" is not in the backup, so its parameters are omitted.\n", at->text);
     }
     return STATUS_OK;
 }
@@ -93,7 +93,7 @@ static enum status rewrite(
         }
     }
     if (text_overflowed(&text)) {
-        return ERR(err, FULL, "the parameters of \"%s\" have more than %zu bytes", path, text.size);
+        return ERR(err, FULL, "the parameters in \"%s\" exceed %zu bytes", path, text.size);
     }
     return file_replace(path, text.data, text.length, 0600, err);
 }
@@ -137,7 +137,7 @@ static enum status add_stored(struct tree *tree, struct node *config, struct err
         (void)tree_merge(tree, config, stored);
     } else if (status != STATUS_IO) {
         (void)printf("The backup has no usable " IMPORT_FILE
-                     ", so the cluster's settings are those of a new one.\n");
+                     ", so the cluster uses the settings of a new cluster.\n");
         status = STATUS_OK;
     }
     return status;
@@ -205,9 +205,10 @@ enum status import_take(const struct imported *imported, struct err *err)
         return err->status;
     }
     if (tree_get(config, "postgresql.pg_hba") == NULL) {
-        (void)printf("Warning: the backup does not tell who may log in. As in a new cluster, each "
-                     "role may do so with its\npassword, from the networks of the nodes. "
-                     "`edit-config` changes postgresql.pg_hba.\n");
+        (void)printf("Warning: the backup has no client authentication rules. As in a new cluster, "
+                     "every role can log in\n"
+                     "with its password from the networks of the nodes. Change postgresql.pg_hba "
+                     "with `edit-config`.\n");
     }
     import_clean(imported->ctl, config, imported->facts);
     return store(imported->ctl, config, err);

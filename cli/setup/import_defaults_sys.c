@@ -18,7 +18,7 @@ enum status import_ask_locale(
     enum status status = recovery_ask(recovery, "postgres", sql, &query, err);
 
     if (status == STATUS_OK && !text_copy(locale, IMPORT_LOCALE_SIZE, query_value(query, 0, 0))) {
-        status = ERR(err, INVALID, "the locale of the database postgres has too long a name");
+        status = ERR(err, INVALID, "the locale name of the database postgres is too long");
     }
     query_close(query);
     return status;
@@ -38,8 +38,8 @@ static enum status add_of_initdb(
     if (run_program(argv, said, sizeof said) != 0) {
         /* The recovery may have taken hours, and its data are of use without these. */
         (void)printf(
-            "%sWarning: initdb has failed, so set timezone, datestyle and "
-            "default_text_search_config yourself.\n",
+            "%sWarning: initdb failed, so set timezone, datestyle and default_text_search_config "
+            "manually.\n",
             said);
     }
     if (pgconf_read(conf, DIRS_PATH("%s/postgresql.conf", dir), err) != STATUS_OK) {
@@ -89,10 +89,11 @@ enum status import_add_defaults(
     }
     add_of_control_file(&recovery->of_backup, conf);
     (void)printf(
-        "Warning: the backup has no postgresql.conf. Its control file tells limits such as "
-        "max_connections.\nWhat else that file has set is unknown, such as memory and "
-        "shared_preload_libraries. The defaults of\ninitdb on this machine take its place. Correct "
-        "them with `edit-config -p`, above all these:\n");
+        "Warning: the backup has no postgresql.conf. Limits such as max_connections come from its "
+        "control file.\n"
+        "Other settings, such as memory and shared_preload_libraries, are unknown, so the defaults "
+        "of\n"
+        "initdb on this machine are used. Correct them with `edit-config -p`, especially these:\n");
     for (size_t i = 0; i < ARRAY_SIZE(guesses); i++) {
         (void)printf("    %s = '%s'\n", guesses[i], member_field(conf->parameters, guesses[i]));
     }

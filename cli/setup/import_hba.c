@@ -56,7 +56,7 @@ enum status import_check_lines(const struct node *lines, struct err *err)
         if (node_text(at) != NULL && text_starts_with(at->text, MARK)) {
             return ERR(
                 err, REFUSED,
-                "a rule has the mark \"%.*s:\"; write its names in UTF-8, and remove the mark",
+                "a rule has the prefix \"%.*s:\"; write its names in UTF-8, and remove the prefix",
                 (int)strcspn(at->text, ":"), at->text);
         }
     }

@@ -29,7 +29,7 @@ static void warn(
     const bool answers = recovery_ask(recovery, database, sql, &query, &err) == STATUS_OK;
 
     if (!answers) {
-        (void)printf("Warning: a database does not open: %s\n", err.text);
+        (void)printf("Warning: could not open a database: %s\n", err.text);
         *lacks = true;
     }
     for (uint32_t row = 0; answers && row < query_row_count(query); row++) {
@@ -70,8 +70,8 @@ void import_check_parameters(const struct recovery *recovery, bool *lacks)
 
     if (run_program(argv, said, sizeof said) != 0) {
         (void)printf(
-            "%sWarning: PostgreSQL does not start here with the backup's parameters. Install the "
-            "locale or the library above on each node.\n",
+            "%sWarning: PostgreSQL cannot start on this machine with the backup's parameters. "
+            "Install the locale or library shown above on each node.\n",
             said);
         *lacks = true;
     }

@@ -102,7 +102,7 @@ static bool has_closed(const char *dirs)
 #define OLD_ARCHIVE  "the new cluster must not archive as the old one did"
 #define OLD_FILES    "it belongs to the certificates of the old machines"
 #define OLD_MEMORY   "it was chosen for the memory of the old machines"
-#define NO_DIRECTORY "it names a directory that PostgreSQL cannot write to here"
+#define NO_DIRECTORY "it specifies a directory that PostgreSQL cannot write to on this machine"
 
 /* The first row that fits counts. */
 static const struct rule {
@@ -114,14 +114,14 @@ static const struct rule {
   /* clang-format off */
     /* These would win over values that the cluster needs. */
     {"wal_log_hints", ALWAYS, is_off,
-     "the cluster turns it on, so that pg_rewind can bring a former primary back"},
+     "the cluster enables it, so that pg_rewind can rewind a former primary"},
     {"archive_timeout", IMPORT_GETS_BACKUPS, is_zero,
-     "the cluster sets 5min, so that the commits of a quiet database reach the backups"},
+     "the cluster sets it to 5min, so that commits are archived even when there is little activity"},
     {"log_line_prefix", ALWAYS, is_of_package,
-     "the cluster sets one with the SQLSTATE, so that it can count the errors in the log"},
+     "the cluster sets a prefix with the SQLSTATE, so that it can count the errors in the log"},
     {"shared_buffers", IMPORT_TUNES, is_of_initdb,
-     "it has the value of initdb, and --tune chooses one for these machines"},
-    {"wal_level", IMPORT_OF_SERVER, is_minimal, "replicas need more WAL than minimal writes"},
+     "it has the initdb default, and --tune chooses a value for these machines"},
+    {"wal_level", IMPORT_OF_SERVER, is_minimal, "the level minimal does not write enough WAL for replicas"},
     /* No server with this level has backups, so the line is SETTINGS_CLOSED_LINE. */
     {"wal_level", BACKUP, is_minimal, NULL},
 
@@ -139,7 +139,7 @@ static const struct rule {
     {"archive_mode",               BACKUP, NULL,               OLD_ARCHIVE},
     {"archive_command",            BACKUP, NULL,               OLD_ARCHIVE},
     {"archive_library",            BACKUP, NULL,               OLD_ARCHIVE},
-    {"synchronized_standby_slots", BACKUP, NULL,               "no backup has replication slots"},
+    {"synchronized_standby_slots", BACKUP, NULL,               "backups do not include replication slots"},
     {"ssl",                        BACKUP, NULL,               OLD_FILES},
     {"ssl_cert_file",              BACKUP, NULL,               OLD_FILES},
     {"ssl_key_file",               BACKUP, NULL,               OLD_FILES},
@@ -152,13 +152,13 @@ static const struct rule {
     {"unix_socket_directories",    BACKUP, has_closed,         NO_DIRECTORY},
     {"huge_pages",                 BACKUP, demands_huge_pages, OLD_MEMORY},
     {"shared_buffers",             BACKUP, takes_most_memory,  OLD_MEMORY},
-    {"timescaledb.max_background_workers", IMPORT_IS_COPY, NULL, "a copy runs no jobs"},
+    {"timescaledb.max_background_workers", IMPORT_IS_COPY, NULL, "a copy does not run jobs"},
   /* clang-format on */
 };
 
 static void tell(const char *name, const char *why)
 {
-    (void)printf("- The parameter %s is left out, because %s.\n", name, why);
+    (void)printf("- The parameter %s is omitted, because %s.\n", name, why);
 }
 
 bool import_keeps(const char *name, const char *value, unsigned facts)

@@ -290,7 +290,7 @@ static void add_narrowed(const struct narrowing *narrowing)
     add_family(narrowing, true);
     add_family(narrowing, false);
     if (narrowing->tells && narrowing->rules->count == count) {
-        (void)printf("        is left out\n");
+        (void)printf("        is omitted\n");
     }
 }
 
@@ -308,10 +308,11 @@ struct node *reach_narrow(
             continue;
         }
         if (tells && !has_told) {
-            (void)printf(
-                "- The cluster listens on all addresses, and the server did not. So these rules of "
-                "pg_hba are\n  narrowed to the addresses on which it listened. Clients elsewhere, "
-                "even behind a router,\n  are refused until you add a rule with `edit-config`.\n");
+            (void)printf("- The cluster listens on all addresses, but the server did not. These "
+                         "pg_hba rules are therefore\n"
+                         "  restricted to the addresses on which it listened. Other clients, even "
+                         "those behind a router,\n"
+                         "  are refused until you add a rule with `edit-config`.\n");
             has_told = true;
         }
         add_narrowed(&narrowing);

@@ -59,10 +59,11 @@ void locale_choose(struct ctl *ctl, struct node *root)
     }
     name = find_name(variables);
     if (!programs_know_locale(name)) {
-        (void)printf("This machine names the locale %s, which is not installed.\n", name);
+        (void)printf(
+            "This machine is configured for the locale %s, which is not installed.\n", name);
         name = "C";
     }
-    (void)printf("The database gets the locale %s.\n", name);
+    (void)printf("The database will use the locale %s.\n", name);
     for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
         struct node *option = tree_map(&ctl->tree);
 
@@ -79,7 +80,7 @@ int locale_check(const struct node *root)
         if (name != NULL && text_starts_with(at->first->key, "lc-") &&
             !programs_know_locale(name)) {
             return ctl_error(
-                "the database gets the locale %s of the first node; add it with " LAYOUT_ADD_LOCALE,
+                "the database will use the first node's locale, %s; add it with " LAYOUT_ADD_LOCALE,
                 name);
         }
     }

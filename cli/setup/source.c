@@ -26,7 +26,7 @@ static enum status read_config(const struct setup *job, struct node **config, st
         return err->status;
     }
     return (*config)->kind == NODE_MAP ? STATUS_OK
-                                       : ERR(err, INVALID, "the configuration is no map");
+                                       : ERR(err, INVALID, "the configuration is not a map");
 }
 
 /* The clients of production have no business in a copy. */
@@ -63,8 +63,8 @@ int source_try_settings(struct setup *job)
     if (inherit(job, &err) != STATUS_OK ||
         settle_check_settings(job->ctl, job->root, &err) != STATUS_OK) {
         return ctl_error(
-            "%s. Without --check the command stops there too, and keeps the data while you "
-            "correct that",
+            "%s. Without --check, the command also stops at this point, and keeps the data while "
+            "you fix the problem",
             err.text);
     }
     return CTL_OK;
@@ -73,7 +73,7 @@ int source_try_settings(struct setup *job)
 static int write_settings(void *argument)
 {
     static const char refusal[] =
-        "sh -c 'echo the node on which setup ran has the data, so start its daemon >&2; exit 1'";
+        "sh -c 'echo the data are on the node where setup ran, so start its daemon >&2; exit 1'";
     struct setup *job = argument;
     struct tree *tree = &job->ctl->tree;
     struct node *bootstrap = tree_child_mutable(job->root, "bootstrap");
@@ -85,16 +85,18 @@ static int write_settings(void *argument)
     if (inherit(job, &err) != STATUS_OK ||
         settle_write(job->ctl, job->root, NULL, SETTLE_BESIDE, &err) != STATUS_OK) {
         return ctl_error(
-            "%s. The data stay, and their configuration is in %s/" IMPORT_FILE
-            ". Correct that file or the command, and run it again",
+            "%s. The data are kept, and their configuration is in %s/" IMPORT_FILE
+            ". Correct that file or the command, and run the command again",
             err.text, job->plan.data_dir);
     }
     (void)printf(
-        "The roles %s and replicator have new passwords, which are in the settings.\n%s",
+        "The roles %s and replicator have new passwords, which are in the settings file.\n"
+        "%s",
         job->plan.superuser,
-        job->plan.tls == NULL ? ""
-                              : "The certificate authority is new too. Give `" CTL_NAME
-                                " tls authority` to the clients.\n");
+        job->plan.tls == NULL
+            ? ""
+            : "The certificate authority is also new. Distribute the output of `" CTL_NAME
+              " tls authority` to the clients.\n");
     return CTL_OK;
 }
 
@@ -159,10 +161,9 @@ int source_bring(struct setup *job)
 int source_undo(struct setup *job)
 {
     (void)printf(
-        "`setup%s` is unfinished. This deletes what it has put into %s, and into its "
-        "tablespaces.\n",
+        "`setup%s` did not finish. This deletes what it wrote to %s and to its tablespaces.\n",
         job->request, job->recovery.dir);
-    return job->choice.force || prompt_confirm("Are you sure that this machine is to begin anew?")
+    return job->choice.force || prompt_confirm("Are you sure you want to reset this machine?")
                ? operation_undo(&job->source)
                : CTL_FAILED;
 }

@@ -33,7 +33,9 @@ int standby_choose(struct setup *job)
         return ctl_fail(&err);
     }
     if (!text_equal(job->choice.scope, member_field(offer, "cluster"))) {
-        return ctl_error("`invite-cluster` has named --cluster %s", member_field(offer, "cluster"));
+        return ctl_error(
+            "the invitation from `invite-cluster` is for --cluster %s",
+            member_field(offer, "cluster"));
     }
     job->choice.has_tls |= tree_get(offer, "settings.tls.plain_http") != NULL;
     SERVER_EACH (offer, "settings.tls.names") {
@@ -56,11 +58,12 @@ int standby_check(struct setup *job)
     for (const struct plan_node *at = job->plan.nodes; at < &job->plan.nodes[job->plan.node_count];
          at++) {
         if (!at->witness && !member_flag(tree_get(offer, "nodes"), at->address)) {
-            return ctl_error("%s is not invited; name it in `invite-cluster` too", at->name);
+            return ctl_error("%s is not invited; add it to the `invite-cluster` command", at->name);
         }
     }
     if (place_knock(member_field(offer, "address"), port, CTL_QUERY_MS) != 0) {
-        return ctl_error("port %d of %s does not answer; open it to this site", port, meeting.from);
+        return ctl_error(
+            "port %d on %s does not respond; open it to this site", port, meeting.from);
     }
     for (size_t i = 0; i < 2 * ARRAY_SIZE(foreign); i++) {
         const char *in = i % 2 == 0 ? "settings." : SERVER_OFFERED;

@@ -93,8 +93,9 @@ static enum status name_tablespace(const char *path, const char *name, void *und
     dirs_resolve(path, place);
     if (!dirs_lies_in(place, ((const struct undo *)undo)->data_dir)) {
         (void)printf(
-            "The tablespace in %s stays, and is part of these data.\nBefore you begin again, move "
-            "its files aside, and point the link pg_tblspc/%s at them.\n",
+            "The tablespace in %s stays in place, and belongs to these data.\n"
+            "Before you run setup again, move its files aside, and point the link pg_tblspc/%s at "
+            "them.\n",
             place, name);
     }
     return STATUS_OK;
@@ -121,13 +122,13 @@ void undo_name_backups(struct ctl *ctl, const struct node *root)
     }
     if (place == NULL) {
         place = "pgbackrest.conf";
-        (void)printf("The backups stay in the repository that %s names", place);
+        (void)printf("The backups stay in the repository configured in %s", place);
     } else {
         (void)printf("The backups stay in %s", place);
     }
     (void)printf(
-        ", and this machine adds no more to them.\nA new cluster begins with their data by `setup "
-        "--from-backup %s --stanza %s`.\n",
+        ", and this machine no longer adds to them.\n"
+        "To create a new cluster from them, run `setup --from-backup %s --stanza %s`.\n",
         place, stanza);
 }
 
@@ -137,19 +138,22 @@ static void tell_plan(struct undo *undo)
 
     (void)printf(
         "This stops " PRODUCT_NAME
-        "%s on this machine, and moves these aside, to names that end in %s:\n\n",
-        undo->data_dir == NULL ? "" : " and its PostgreSQL", undo->suffix);
+        "%s on this machine, and renames the following with the suffix %s:\n"
+        "\n",
+        undo->data_dir == NULL ? "" : " and PostgreSQL", undo->suffix);
     for (size_t i = 0; i < undo->count; i++) {
         (void)printf("    %s\n", undo->paths[i]);
     }
-    (void)printf(
-        "\nThe passwords are deleted: those in the settings, and the daemon's password file.\n"
-        "If the other nodes go on, take this one out of their cluster first: member remove.\n");
+    (void)printf("\n"
+                 "The passwords in the settings file and the daemon's password file are deleted.\n"
+                 "If the other nodes keep running, first remove this node from their cluster: "
+                 "member remove.\n");
     if (pooling_is_set_up()) {
-        (void)printf("PgBouncer ends its sessions, and is again as before `pgbouncer enable`.\n");
+        (void)printf("PgBouncer disconnects its clients, and returns to its state before "
+                     "`pgbouncer enable`.\n");
     }
     if (undo->data_dir == NULL) {
-        (void)printf("No data directory of PostgreSQL is touched.\n");
+        (void)printf("No PostgreSQL data directory is changed.\n");
     } else if (
         dirs_each(DIRS_PATH("%s/pg_tblspc", undo->data_dir), name_tablespace, undo, &err) !=
         STATUS_OK) {
@@ -187,9 +191,9 @@ static enum status move_aside(
                                                         : err->status;
     if (status == STATUS_OK) {
         (void)printf(
-            "%s is a volume or a link, so its files are in %s.%s\n", path, to,
+            "%s is a mount point or a link, so its files were moved to %s.%s\n", path, to,
             undo->data_dir != NULL && path == undo->paths[0]
-                ? " Take them away before you begin again."
+                ? " Move them elsewhere before you run setup again."
                 : "");
     }
     return status;
@@ -218,10 +222,10 @@ static enum status stop(struct undo *undo, struct err *err)
     const enum status status = place_stop(PRODUCT_NAME, err);
 
     if (this_node_runs(undo->store_dir)) {
-        return status == STATUS_REFUSED
-                   ? status
-                   : ERR(err, REFUSED,
-                         "a daemon runs here that systemd has not started; stop it first");
+        return status == STATUS_REFUSED ? status
+                                        : ERR(err, REFUSED,
+                                              "a daemon that systemd did not start is running on "
+                                              "this machine; stop it first");
     }
     if (undo->data_dir == NULL || !server_may_run(undo->data_dir)) {
         return STATUS_OK;
@@ -230,7 +234,8 @@ static enum status stop(struct undo *undo, struct err *err)
         return run_process(&halt, err) == 0 ? STATUS_OK : err->status;
     }
     return ERR(
-        err, REFUSED, "PostgreSQL still runs in \"%s\"; stop it with pg_ctl, and run this again",
+        err, REFUSED,
+        "PostgreSQL is still running in \"%s\"; stop it with pg_ctl, and run this command again",
         undo->data_dir);
 }
 
@@ -250,7 +255,7 @@ int undo_setup(struct ctl *ctl, enum undo_consent consent)
     }
     find_paths(ctl, root, &undo);
     if (undo.count == 0) {
-        (void)printf("This machine is no node, so there is nothing to undo.\n");
+        (void)printf("This machine is not a node, so there is nothing to undo.\n");
         return CTL_OK;
     }
     (void)strftime(
@@ -265,8 +270,7 @@ int undo_setup(struct ctl *ctl, enum undo_consent consent)
     if (consent != UNDO_AGREED) {
         undo_name_backups(ctl, root);
     }
-    if (consent == UNDO_ASKS &&
-        !prompt_confirm("Are you sure that this machine is to begin anew?")) {
+    if (consent == UNDO_ASKS && !prompt_confirm("Are you sure you want to reset this machine?")) {
         return CTL_FAILED;
     }
     status = stop(&undo, &err);
@@ -294,7 +298,7 @@ int undo_setup(struct ctl *ctl, enum undo_consent consent)
     if (status != STATUS_OK) {
         return ctl_fail(&err);
     }
-    (void)printf(
-        "This machine can begin anew. Remove what was moved aside when you do not need it.\n");
+    (void)printf("This machine was reset. Remove the files that were moved aside when you no "
+                 "longer need them.\n");
     return CTL_OK;
 }

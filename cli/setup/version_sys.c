@@ -9,7 +9,7 @@
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/version.h"
 
-#define ELSEWHERE "If its programs are in another place, name their directory with --bin-dir"
+#define ELSEWHERE "If its binaries are elsewhere, specify their directory with --bin-dir"
 
 static uint32_t wanted_major(const struct choice *choice)
 {
@@ -22,7 +22,7 @@ static enum status take_directory(
     char *dir = version->programs;
 
     if (choice->bin_dir[0] != '/' || !text_copy(dir, sizeof version->programs, choice->bin_dir)) {
-        return ERR(err, INVALID, "--bin-dir \"%s\": give an absolute path", choice->bin_dir);
+        return ERR(err, INVALID, "--bin-dir \"%s\": specify an absolute path", choice->bin_dir);
     }
     for (size_t length = strlen(dir); length > 1 && dir[length - 1] == '/'; length--) {
         dir[length - 1] = '\0';
@@ -30,20 +30,21 @@ static enum status take_directory(
     if (!programs_are_in(dir, "postgres")) {
         return ERR(
             err, NOT_FOUND,
-            "--bin-dir \"%s\": there is no program \"postgres\"; give the directory that has it",
+            "--bin-dir \"%s\": the program \"postgres\" was not found; specify the directory that "
+            "contains it",
             dir);
     }
     version->major = installed_ask_major(dir);
     if (version->major < PG_MAJOR_MIN) {
         return ERR(
             err, INVALID,
-            "--bin-dir \"%s\": `postgres --version` there does not name PostgreSQL %d or later; "
-            "give the directory of such a version",
+            "--bin-dir \"%s\": `postgres --version` there does not report PostgreSQL %d or later; "
+            "specify the directory of a supported version",
             dir, PG_MAJOR_MIN);
     }
     if (choice->major != NULL && wanted_major(choice) != version->major) {
         return ERR(
-            err, INVALID, "--bin-dir \"%s\" has PostgreSQL %u; give the directory of version %s",
+            err, INVALID, "--bin-dir \"%s\" has PostgreSQL %u; specify the directory of version %s",
             dir, (unsigned)version->major, choice->major);
     }
     return STATUS_OK;
@@ -107,7 +108,7 @@ void version_tell(const struct choice *choice, const struct plan *plan)
     uint32_t last = plan->major;
 
     (void)printf(
-        "The cluster gets PostgreSQL %u, from %s.\n", (unsigned)plan->major, plan->bin_dir);
+        "The cluster will use PostgreSQL %u from %s.\n", (unsigned)plan->major, plan->bin_dir);
     if (choice->major != NULL || choice->bin_dir != NULL) {
         return;
     }
@@ -121,8 +122,9 @@ void version_tell(const struct choice *choice, const struct plan *plan)
     }
     if (others.length > 0) {
         (void)printf(
-            "That is the newest version here. This machine also has %s. For another one, run\n"
-            "`sudo " CTL_NAME " setup --undo`, and begin again with --postgresql VERSION.\n",
+            "That is the newest installed version. This machine also has %s. To use another "
+            "version, run\n"
+            "`sudo " CTL_NAME " setup --undo`, and run setup again with --postgresql VERSION.\n",
             bytes);
     }
 }
