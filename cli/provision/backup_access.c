@@ -29,11 +29,11 @@ enum status backup_access_check_names(const struct conf_backup *backup, struct e
     const char *why = backup_why_no_stanza(backup->stanza);
 
     if (why != NULL) {
-        return ERR(err, INVALID, "\"%s\" cannot be a stanza; %s", backup->stanza, why);
+        return ERR(err, INVALID, "\"%s\" is not a valid stanza name; %s", backup->stanza, why);
     }
     why = backup->directory == NULL ? NULL : backup_why_no_directory(backup->directory);
     return why == NULL ? STATUS_OK
-                       : ERR(err, INVALID, "\"%s\" cannot be the directory of the backups; %s",
+                       : ERR(err, INVALID, "\"%s\" cannot be the backup directory; %s",
                              backup->directory, why);
 }
 
@@ -148,8 +148,8 @@ enum status backup_access_first(
     backup_access_add_defaults(ctl, section, NULL, true, retention[0] != '\0');
     if (retention[0] != '\0' && !is_again) {
         (void)printf(
-            "Backups expire as repo1-retention-full=%s in " FILE_NAME
-            " says, so give each node that setting.\n",
+            "Backups expire according to repo1-retention-full=%s in " FILE_NAME
+            ", so use that setting on each node.\n",
             retention);
     }
     ctl_put_true(ctl, section, "allow_gap");
@@ -181,8 +181,8 @@ enum status backup_access_check_first(
     if (has_stanza) {
         return ERR(
             err, REFUSED,
-            "\"%s\" has the backups of another cluster with the name %s; give another directory, "
-            "or another name with --cluster. To bring that cluster back, use `setup --from-backup`",
+            "\"%s\" contains the backups of another cluster named %s; specify another directory, "
+            "or another name with --cluster. To restore that cluster, use `setup --from-backup`",
             directory, repository.backup.stanza);
     }
     repository_tell_of_others(&repository);
@@ -228,12 +228,12 @@ static enum status check_shared(
     if (status == STATUS_OK && strlen(marks) <= (marks_has(marks, name) ? strlen(name) + 1 : 0)) {
         status = repository->backup.directory != NULL
                      ? ERR(err, REFUSED,
-                           "\"%s\" is not the directory that the other nodes have for the backups; "
-                           "mount the same volume there",
+                           "\"%s\" is not the backup directory that the other nodes use; mount the "
+                           "same volume there",
                            repository->backup.directory)
                      : ERR(err, REFUSED,
-                           "pgBackRest does not find the stanza %s here; copy pgbackrest.conf from "
-                           "another node",
+                           "pgBackRest cannot find stanza %s on this machine; copy pgbackrest.conf "
+                           "from another node",
                            repository->backup.stanza);
     }
     free(marks);

@@ -26,7 +26,7 @@ static bool look(struct ctl *ctl, char line[LINE_SIZE])
     for (size_t i = 0; i < ARRAY_SIZE(fields) && line[0] == '\0'; i++) {
         text_copy_cut(
             line, LINE_SIZE,
-            cluster == NULL  ? "its daemon does not answer yet"
+            cluster == NULL  ? "its daemon is not responding yet"
             : member == NULL ? "it is not a member yet"
                              : member_field(member, fields[i]));
     }
@@ -44,8 +44,9 @@ int clone_progress_watch(struct ctl *ctl)
     if (ctl_configure(ctl, settle_path(ctl), NULL, false, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    (void)printf("It copies the data now. After Ctrl-C the copy goes on, and `" CTL_NAME
-                 " list` shows it.\n");
+    (void)printf(
+        "The node is now copying the data. If you press Ctrl-C, the copy continues, and `" CTL_NAME
+        " list` shows its progress.\n");
     (void)fflush(stdout);
     await = await_begin(ctl, STILL_MS, POLL_MS);
     while (!look(ctl, line)) {
@@ -57,14 +58,14 @@ int clone_progress_watch(struct ctl *ctl)
         if (!await_more(&await)) {
             progress_clear(&progress);
             (void)printf(
-                "%s does not stream yet: %s\nThis command waits no longer. To see how it goes on, "
-                "run `" CTL_NAME
-                " list`, and read the log of the daemon here: journalctl -u " PRODUCT_NAME "\n",
+                "%s is not streaming yet: %s\n"
+                "This command has stopped waiting. To follow the progress, run `" CTL_NAME
+                " list`, and read the daemon's log on this node: journalctl -u " PRODUCT_NAME "\n",
                 ctl->settings.own_name, line);
             return CTL_OK;
         }
     }
     progress_clear(&progress);
-    (void)printf("%s streams from the primary.\n", ctl->settings.own_name);
+    (void)printf("%s is streaming from the primary.\n", ctl->settings.own_name);
     return CTL_OK;
 }

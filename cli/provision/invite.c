@@ -34,15 +34,15 @@ enum status invite_find_address(struct plan_node *node, struct err *err)
         !place_find_address(node->host, found, sizeof found)) {
         return ERR(
             err, INVALID,
-            "this machine does not know the host \"%s\"; add it to the name server or to "
-            "/etc/hosts of all nodes, or give its address",
+            "could not resolve host \"%s\"; add it to DNS or to /etc/hosts on all nodes, or "
+            "specify its address",
             node->host);
     }
     if (place_read_address(found, node->address, sizeof node->address, err) != STATUS_OK) {
         return ERR(
             err, INVALID,
-            "\"%s\" stands for %s here, which other machines cannot reach; correct /etc/hosts, or "
-            "give the address",
+            "\"%s\" resolves to %s here, which other machines cannot reach; correct /etc/hosts, or "
+            "specify the address",
             node->host, found);
     }
     return STATUS_OK;
@@ -117,7 +117,7 @@ static const char *excuse_member(void *owner, const char *name)
                            member_find(cluster, name) != NULL;
 
     ctl->tree = before;
-    return is_member ? "is a member already" : NULL;
+    return is_member ? "is already a member" : NULL;
 }
 
 /* The new nodes need more ports of this one than that of the meeting. */
@@ -132,7 +132,8 @@ static void wish_for(
 
         (void)firewall_wish_add(wish, nodes[i].address, &ports);
         if (nodes[i].joins) {
-            wish->remark = "Each other node that has a firewall must let the new one in too.\n";
+            wish->remark = "Every other node that has a firewall must also allow connections from "
+                           "the new node.\n";
         }
     }
 }
@@ -145,7 +146,7 @@ int invite(
     const struct meeting_call call = {
         .command = "join",
         .secret = "all passwords of the cluster",
-        .arrived = "has its settings",
+        .arrived = "received its settings",
         .excuse = is_again ? excuse_member : NULL,
         .owner = ctl,
         .wish = &wish,
@@ -163,8 +164,8 @@ int invite(
     if (status == STATUS_OK &&
         !invite_find_own_address(root, meeting->address, sizeof meeting->address)) {
         return ctl_error(
-            "%s names no address of this machine that other machines can reach; correct "
-            "raft.self_addr there",
+            "%s has no address of this machine that other machines can reach; correct "
+            "raft.self_addr in that file",
             settle_path(ctl));
     }
     wish_for(root, nodes, count, &wish);
@@ -174,8 +175,8 @@ int invite(
     /* `member replace` has removed the old member by now, so it cannot run again. */
     return err.status == STATUS_TIMEOUT && count == 1
                ? ctl_error(
-                     "%s has not come, and the code has expired. For a new one, run: sudo " CTL_NAME
-                     " member add %s=%s",
+                     "%s did not join before the code expired. To get a new code, run: "
+                     "sudo " CTL_NAME " member add %s=%s",
                      nodes[0].name, nodes[0].name, nodes[0].address)
                : ctl_fail(&err);
 }

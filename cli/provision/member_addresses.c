@@ -89,8 +89,8 @@ static void look_at_file(const struct node *own, const struct plan_node *node)
         file_read_alloc(path, CONF_FILE_BYTES, &text, NULL, &unreadable) == STATUS_OK &&
         hba_ask_file(text, user, node->address) == HBA_REFUSED) {
         (void)printf(
-            "%s does not let %s in. On each node, " HBA_EXAMPLE ", and reload.\n", path, node->name,
-            user, hba_address(node->address, address));
+            "%s does not allow connections from %s. On each node, " HBA_EXAMPLE ", and reload.\n",
+            path, node->name, user, hba_address(node->address, address));
     }
     free(text);
 }
@@ -135,13 +135,14 @@ enum status member_addresses_let_in(
         return err->status;
     }
     if (shared.changed != NULL) {
-        (void)printf("pg_hba of the cluster now has these lines for %s:\n", node->name);
+        (void)printf("The cluster's pg_hba now has these lines for %s:\n", node->name);
         print_new_lines(shared.before, shared.changed);
     }
     node->access = access_change(&ctl->tree, own, &change);
     if (node->access != NULL) {
         (void)printf(
-            "%s has a pg_hba of its own. On each other node, put these lines there, and reload:\n",
+            "%s has its own pg_hba. On every other node, add these lines to that file, and "
+            "reload:\n",
             settle_path(ctl));
         print_new_lines(own, node->access);
     } else if (tree_child(own, "pg_hba") == NULL && tree_child(shared.before, "pg_hba") == NULL) {
@@ -190,9 +191,8 @@ void member_addresses_name_client_lines(
             continue;
         }
         (void)printf(
-            "Warning: pg_hba has lines for %s that %s lacks, so PostgreSQL may refuse the clients "
-            "of "
-            "PgBouncer on %s. Add these beside them:\n",
+            "Warning: pg_hba has lines for %s but not for %s, so PostgreSQL may refuse the clients "
+            "of PgBouncer on %s. Add these lines next to them:\n",
             model.name, node->name, node->name);
         for (const struct node *line = lacking->first; line != NULL; line = line->next) {
             (void)printf("    %s\n", line->text);
@@ -236,7 +236,8 @@ static enum status write_proxy_file(const char *path, const char *text, struct e
         return err->status;
     }
     (void)printf(
-        "%s has the present members. Copy it to the machines with HAProxy, and reload it.\n", path);
+        "%s lists the current members. Copy it to the HAProxy machines, and reload HAProxy.\n",
+        path);
     if (proxies_haproxy_is_local(text)) {
         (void)printf("It binds to localhost. If your HAProxy serves other machines, first copy its "
                      "`bind` lines\ninto this file.\n");

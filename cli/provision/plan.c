@@ -43,14 +43,16 @@ enum status plan_read_node(const char *text, struct plan_node *node, struct err 
     *node = (struct plan_node){.witness = false};
     if (length == 0 || length >= sizeof node->name || host_length == 0 ||
         host_length >= sizeof node->host) {
-        return ERR(err, INVALID, "\"%s\" is no node; give NAME=ADDRESS, such as n1=10.0.0.1", text);
+        return ERR(
+            err, INVALID, "\"%s\" is not a valid node; specify NAME=ADDRESS, such as n1=10.0.0.1",
+            text);
     }
     if (*at == '@' &&
         !(has_plain_letters(at + 1) && text_copy(node->site, sizeof node->site, at + 1))) {
         return ERR(
             err, INVALID,
-            "\"%s\" has no usable site after the @; use 1 to %d letters from a to z, digits and "
-            "- _ ., as in n1=10.0.0.1@dc1",
+            "\"%s\" has no valid site after the @; use 1 to %d letters from a to z, digits and - _ "
+            "., as in n1=10.0.0.1@dc1",
             text, PLAN_SITE_SIZE - 1);
     }
     memcpy(node->name, text, length);
@@ -64,7 +66,7 @@ enum status plan_check_name(const char *name, struct err *err)
     return has_plain_letters(name) && name[0] != '.' && strlen(name) < CONF_NAME_MAX
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "\"%s\" cannot be a name; use letters from a to z, digits and - _ .", name);
+                     "\"%s\" is not a valid name; use letters from a to z, digits and - _ .", name);
 }
 
 enum status plan_check_sites(const struct plan *plan, struct err *err)
@@ -81,7 +83,8 @@ enum status plan_check_sites(const struct plan *plan, struct err *err)
     }
     return with == NULL || without == NULL
                ? STATUS_OK
-               : ERR(err, INVALID, "%s has a site and %s has none; give each node one: %s=%s@SITE",
+               : ERR(err, INVALID,
+                     "%s has a site but %s does not; specify a site for every node: %s=%s@SITE",
                      with->name, without->name, without->name, plan_host(without));
 }
 
@@ -506,8 +509,8 @@ enum status plan_other(
     } else if (tree_get(root, "postgresql") == NULL) {
         return ERR(
             err, INVALID,
-            "this node is a witness and does not know the settings of PostgreSQL; run the command "
-            "on a node that has a PostgreSQL");
+            "this node is a witness and does not have the PostgreSQL settings; run the command on "
+            "a node that runs PostgreSQL");
     } else {
         if (node->access != NULL) {
             (void)tree_merge(tree, tree_child_mutable(root, "postgresql"), node->access);

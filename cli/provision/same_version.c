@@ -36,9 +36,9 @@ static enum status refuse_without_server(const char *dir, struct err *err)
     if (theirs != NULL && ours != NULL && !text_equal(theirs->installer, ours->installer)) {
         return ERR(
             err, NOT_FOUND,
-            "this machine has no PostgreSQL in \"%s\", because the other nodes run another system. "
-            "Give all nodes the same one: systems sort text differently, so an index would be "
-            "wrong after a failover",
+            "this machine has no PostgreSQL in \"%s\", because the other nodes run a different "
+            "operating system. Use the same one on all nodes: operating systems sort text "
+            "differently, so indexes would be corrupt after a failover",
             dir);
     }
     text_init(&command, bytes, sizeof bytes);
@@ -67,14 +67,14 @@ enum status same_version_check(const struct node *root, const char *text, struct
     ours = installed_ask_major(dir);
     if (ours == 0) {
         return ERR(
-            err, INVALID, "`%s/postgres --version` fails here; install PostgreSQL %u again", dir,
-            (unsigned)theirs);
+            err, INVALID, "`%s/postgres --version` failed on this machine; reinstall PostgreSQL %u",
+            dir, (unsigned)theirs);
     }
     if (ours != theirs) {
         return ERR(
             err, INVALID,
-            "\"%s\" has PostgreSQL %u here, and %u on the other nodes; install version %u in its "
-            "place, and run `join` again",
+            "\"%s\" has PostgreSQL %u here, but %u on the other nodes; install version %u there "
+            "instead, and run `join` again",
             dir, (unsigned)ours, (unsigned)theirs, (unsigned)theirs);
     }
     return installed_check_complete(dir, err);

@@ -21,7 +21,7 @@
 #define PORT_MS 3000
 #define POLL_MS 100
 
-#define IN_USE "port %u of this machine is in use already. "
+#define IN_USE "port %u is already in use on this machine. "
 
 const char *settle_path(const struct ctl *ctl)
 {
@@ -82,8 +82,8 @@ enum status settle_check_free(struct ctl *ctl, const struct node *root, struct e
     if (file_exists(journal)) {
         return ERR(
             err, REFUSED,
-            "an upgrade is unfinished here, as \"%s\" shows; run that command again to go on, or "
-            "with --back to go back",
+            "an upgrade on this machine did not finish, according to \"%s\"; run that command "
+            "again to continue, or add --back to revert",
             journal);
     }
     if (ctl_configure(ctl, settle_path(ctl), NULL, false, err) != STATUS_OK) {
@@ -136,7 +136,8 @@ static enum status check_own_port(const struct conf_address *address, struct err
     }
     return ERR(
         err, REFUSED,
-        IN_USE "Does " PRODUCT_NAME " run here? To begin anew, run: sudo " CTL_NAME " setup --undo",
+        IN_USE "Is " PRODUCT_NAME " already running? To start over, run: sudo " CTL_NAME
+               " setup --undo",
         (unsigned)address->port);
 }
 
@@ -150,8 +151,8 @@ static enum status check_postgresql_port(const struct conf_address *address, str
     (void)installed_find_service("active", service);
     return ERR(
         err, REFUSED,
-        IN_USE "If it is PostgreSQL's own service, and nobody needs its data, run: sudo systemctl "
-               "disable --now %s",
+        IN_USE "If the PostgreSQL service uses it, and you do not need its data, run: sudo "
+               "systemctl disable --now %s",
         (unsigned)address->port, service);
 }
 
@@ -163,17 +164,17 @@ static enum status check_left(const struct conf *conf, struct err *err)
     if (this_node_was_member(conf->raft.data_dir)) {
         return ERR(
             err, REFUSED,
-            "this machine has been a node before, as \"%s\" shows. If it is to begin anew, run: "
-            "sudo " CTL_NAME " setup --undo",
+            "this machine was a node before, according to \"%s\". To reset it, run: sudo " CTL_NAME
+            " setup --undo",
             conf->raft.data_dir);
     }
     return conf->witness || place_is_empty(data_dir)
                ? STATUS_OK
                : ERR(err, REFUSED,
-                     "\"%s\" has files already, and a new node begins without data. If nobody "
-                     "needs them, remove them. \"setup --data-dir\" chooses another place, such as "
-                     "a subdirectory, "
-                     "and \"setup --from-server\" takes over a PostgreSQL with its data",
+                     "\"%s\" is not empty, and a new node must start without data. If you do not "
+                     "need the files, remove them. Otherwise, use \"setup --data-dir\" to choose "
+                     "another directory, such as a subdirectory, or \"setup --from-server\" to "
+                     "take over a server with its data",
                      data_dir);
 }
 
@@ -189,8 +190,8 @@ static enum status check_vip(const struct conf *conf, struct err *err)
             value_network(at->text, address, sizeof address, &bits) && !place_is_near(address)) {
             return ERR(
                 err, INVALID,
-                "the vip %s is in no network of this machine, so it could not be the primary; give "
-                "a free address of a network that all nodes are in",
+                "the vip %s is not in any network of this machine, so this machine could not be "
+                "the primary; specify an unused address in a network that all nodes share",
                 at->text);
         }
     }
@@ -294,7 +295,7 @@ enum status settle_check(struct ctl *ctl, struct node *root, bool must_be_empty,
         &conf, &ctl->tree, tree_copy(&ctl->tree, root), settle_path(ctl), CONF_CHECK_START,
         &problems);
     return conf.postgresql.data_dir == NULL
-               ? ERR(err, INVALID, "--data-dir: give a path that begins with /")
+               ? ERR(err, INVALID, "--data-dir: specify an absolute path")
                : check_machine(&conf, must_be_empty, err);
 }
 
@@ -367,7 +368,7 @@ int settle_start(const struct ctl *ctl)
 
     if (status == STATUS_NOT_FOUND) {
         (void)printf(
-            "%s. Start the daemon yourself: %s %s\n", err.text, PRODUCT_NAME, settle_path(ctl));
+            "%s. Start the daemon manually: %s %s\n", err.text, PRODUCT_NAME, settle_path(ctl));
         return CTL_OK;
     }
     return status == STATUS_OK ? CTL_OK : ctl_fail(&err);

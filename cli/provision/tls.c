@@ -16,13 +16,14 @@ enum status tls_make_section(
         return status != STATUS_OK ? status : ERR(err, FULL, "out of memory");
     }
     if (names->count > CONF_TLS_NAMES_MAX) {
-        return ERR(err, INVALID, "%s: more than %d names; give fewer", option, CONF_TLS_NAMES_MAX);
+        return ERR(err, INVALID, "%s: specify at most %d names", option, CONF_TLS_NAMES_MAX);
     }
     for (size_t i = 0; i < names->count; i++) {
         if (!conf_tls_is_name(names->values[i])) {
             return ERR(
-                err, INVALID, "%s %s: give a host name or an address, without a port or a wildcard",
-                option, names->values[i]);
+                err, INVALID,
+                "%s %s: specify a host name or an address, without a port or a wildcard", option,
+                names->values[i]);
         }
         tree_append(list, tree_string(tree, names->values[i]));
     }

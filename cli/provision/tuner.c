@@ -29,7 +29,7 @@ static enum status ask_member(
     size.memory_bytes = member_number(tree_child(state, "machine"), "memory_bytes");
     size.processors = member_number(tree_child(state, "machine"), "processors");
     if (size.memory_bytes == 0 || size.processors == 0) {
-        return ERR(err, REFUSED, "%s does not tell the size of its machine", name);
+        return ERR(err, REFUSED, "%s does not report its CPUs and memory", name);
     }
     if (survey->smallest == NULL || size.memory_bytes < survey->size.memory_bytes) {
         survey->smallest = name;
@@ -49,7 +49,8 @@ enum status tuner_survey(struct ctl *ctl, const char *scope, struct survey *surv
         status = member_is_witness(at) ? STATUS_OK : ask_member(ctl, at, survey, err);
     }
     if (status == STATUS_OK && survey->smallest == NULL) {
-        status = ERR(err, NOT_FOUND, "the cluster has no members yet; try again when `list` has");
+        status =
+            ERR(err, NOT_FOUND, "the cluster has no members yet; try again when `list` shows them");
     }
     return status == STATUS_OK ? ctl_get(ctl, "/config", &survey->config, NULL, err) : status;
 }
@@ -126,18 +127,23 @@ static void tell_present(struct ctl *ctl, struct present *present)
         .output = &lines,
         .limit_ms = CTL_QUERY_MS,
         .user = node_text(tree_get(present->postgresql, "data_dir"))};
-    const char *why = "this machine has no PostgreSQL of the cluster";
+    const char *why = "this machine does not run the cluster's PostgreSQL";
     struct err err;
 
     text_init(&lines, bytes, sizeof bytes);
     if (ask.user != NULL) {
         if (run_process(&ask, &err) == 0) {
-            text_addf(&ctl->text, "So far, PostgreSQL on this node has:\n\n%s\n", bytes);
+            text_addf(
+                &ctl->text,
+                "Current PostgreSQL settings on this node:\n"
+                "\n"
+                "%s\n",
+                bytes);
             return;
         }
         why = lines.length > 0 ? bytes : err.text;
     }
-    text_addf(&ctl->text, "The present values are not shown: %s.\n", why);
+    text_addf(&ctl->text, "The current values are not shown: %s.\n", why);
 }
 
 static void tell_parameters(struct ctl *ctl, const struct survey *survey, struct tuning_size size)
@@ -152,10 +158,13 @@ static void tell_parameters(struct ctl *ctl, const struct survey *survey, struct
     }
     tuning_print_bytes(survey->size.memory_bytes, memory);
     text_addf(
-        &ctl->text, "Each node has at least %" PRIu64 " processor%s, and the %s of memory of ",
+        &ctl->text,
+        "Each node has at least %" PRIu64 " processor%s and %s of memory; the smallest is ",
         survey->size.processors, survey->size.processors == 1 ? "" : "s", memory);
     visible_add(&ctl->text, survey->smallest);
-    text_add(&ctl->text, ". So PostgreSQL gets:\n\n");
+    text_add(
+        &ctl->text, ". PostgreSQL is tuned as follows:\n"
+                    "\n");
     for (size_t i = 0; i < TUNING_COUNT; i++) {
         const struct tuning_parameter *item = &present.tuning.items[i];
         const char *here = node_text(tree_child_nocase(own, item->name));
@@ -164,15 +173,16 @@ static void tell_parameters(struct ctl *ctl, const struct survey *survey, struct
         text_addf(&ctl->text, "  %-32s %-7s ", item->name, kept != NULL ? kept : item->value);
         if (kept != NULL) {
             text_addf(
-                &ctl->text, "your value%s wins over %s\n", here != NULL ? " for this node" : "",
+                &ctl->text, "your value%s overrides %s\n", here != NULL ? " for this node" : "",
                 item->value);
         } else {
             text_addf(&ctl->text, "%s\n", item->reason);
         }
     }
     text_add(
-        &ctl->text, "\nThey win over postgresql.base.conf. A value of `edit-config -p` or of ALTER "
-                    "SYSTEM wins over them.\n");
+        &ctl->text, "\n"
+                    "These values override postgresql.base.conf. Values set with `edit-config -p` "
+                    "or ALTER SYSTEM override them.\n");
 }
 
 /* A value below the last measurement is the user's. Any other low one is of smaller machines. */
@@ -184,13 +194,13 @@ static uint64_t choose(
     }
     if (set < measured) {
         text_addf(
-            &ctl->text, "You have lowered tuned_for.%s, so it stays. Remove it to get more.\n",
-            key);
+            &ctl->text,
+            "You lowered tuned_for.%s, so it is kept. Remove it to use the full size.\n", key);
         return (uint64_t)set;
     }
     text_addf(
         &ctl->text,
-        "This raises tuned_for.%s. To go back: edit-config -s tuned_for.%s=%" PRId64 "\n", key, key,
+        "This raises tuned_for.%s. To revert: edit-config -s tuned_for.%s=%" PRId64 "\n", key, key,
         set);
     return found;
 }
@@ -260,7 +270,7 @@ int tuner_apply(struct ctl *ctl, const struct survey *survey, bool force)
         if (changes) {
             return ctl_error("the configuration was not changed: %s", err.text);
         }
-        (void)printf("Warning: the measured size was not noted: %s.\n", err.text);
+        (void)printf("Warning: could not record the measured size: %s.\n", err.text);
     }
     (void)puts(changes ? "Configuration changed" : "The cluster is tuned for this size.");
     return CTL_OK;
