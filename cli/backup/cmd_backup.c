@@ -47,10 +47,11 @@ static int check_primary(struct backup_job *job)
             return ctl_fail(&err);
         }
         if (!member_has_role(member_find_leader(cluster), "primary")) {
-            return ctl_error("only a primary makes backups, and this cluster has none now");
+            return ctl_error(
+                "backups are taken on the primary, and this cluster currently has no primary");
         }
         return ctl_error(
-            "%s is not the primary; run this on the node of \"%s\"", job->node.file.conf.name,
+            "%s is not the primary; run this command on node \"%s\"", job->node.file.conf.name,
             member_field(member_find_leader(cluster), "name"));
     }
     return CTL_OK;
@@ -141,8 +142,10 @@ static void add_hindrances(const struct backup_job *job, struct text *out)
     for (size_t at = 0; findings_next(&found, &at, &one);) {
         if (hinders_backups(&one)) {
             text_addf(
-                out, "\n`" CTL_NAME " list` says of %s: %s [%s]", name,
-                finding_sentence(&one, sentence, sizeof sentence), one.name);
+                out,
+                "\n"
+                "`" CTL_NAME " list` reports for %s: %s [%s]",
+                name, finding_sentence(&one, sentence, sizeof sentence), one.name);
         }
     }
 }
@@ -154,33 +157,30 @@ static int explain_failure(const struct backup_job *job, int status, bool archiv
     struct err err;
 
     if (status == BACKUPS_EXIT_LOCKED) {
-        return ctl_error("pgBackRest has made no backup, because it is at work on this stanza "
-                         "already, perhaps for the daemon; run this command again when that has "
-                         "ended");
+        return ctl_error("pgBackRest took no backup, because it is already working on this stanza, "
+                         "possibly for the daemon; run this command again when it has finished");
     }
     if (!archives) {
-        return ctl_error(
-            "pgBackRest has made no backup, because archive_mode is off; run `" CTL_NAME
-            " restart --pending` first");
+        return ctl_error("pgBackRest took no backup, because archive_mode is off; run `" CTL_NAME
+                         " restart --pending` first");
     }
     text_init(&told, lines, sizeof lines);
     add_hindrances(job, &told);
     if (told.length == 0 && !is_still_primary(job)) {
-        return ctl_error("pgBackRest has made no backup. If the primary was stopped or changed "
-                         "meanwhile, run this command again on the present one");
+        return ctl_error("pgBackRest took no backup. If the primary stopped or changed in the "
+                         "meantime, run this command again on the current primary");
     }
     /* Without an exit status the cause is told already, and the repository may hang. */
     if (status > 0 && check_repository(&job->repository, &err) != STATUS_OK) {
-        return ctl_error("pgBackRest has made no backup: %s%s", err.text, lines);
+        return ctl_error("pgBackRest took no backup: %s%s", err.text, lines);
     }
     if (told.length != 0) {
         return ctl_error(
-            "pgBackRest has made no backup; repair what the daemon has found, and run this command "
-            "again%s",
+            "pgBackRest took no backup; fix the problems that the daemon reports, and run this "
+            "command again%s",
             lines);
     }
-    return ctl_error("pgBackRest has made no backup; repair what the error above names, and run "
-                     "this command again");
+    return ctl_error("pgBackRest took no backup; fix the error above, and run this command again");
 }
 
 /* Nothing expires by this one, because people make it when they are about to take a risk. */
@@ -253,14 +253,14 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "stanza", 0, &stanza, "NAME",
-            "enable, list, test: its name; default that of the cluster"),
+            "enable, list, test: stanza name; default the cluster name"),
         OPTION_VALUE(
             "repository", 0, &directory, "DIR",
             "a name such as repo2; list, test: also a directory"),
         OPTION_FLAG(
             "restart", 0, &job.restarts,
-            "enable: then restart PostgreSQL where a restart is pending"),
-        OPTION_FLAG("full", 0, &is_full, "now: a full backup, and not a differential one"),
+            "enable: also restart PostgreSQL where a restart is pending"),
+        OPTION_FLAG("full", 0, &is_full, "now: take a full backup instead of a differential one"),
         OPTION_LIST(
             "sql", 0, &test.files, "FILE", "test: your checks; an error, false or NULL fails"),
         OPTION_LIST(
@@ -268,14 +268,16 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
         OPTION_VALUE(
             "scratch", 0, &test.scratch, "DIR", "test: make the copy below this directory"),
         OPTION_VALUE(
-            "superuser", 0, &test.superuser, "NAME", "test: default that of the node, or postgres"),
+            "superuser", 0, &test.superuser, "NAME",
+            "test: default the node's superuser, or postgres"),
         OPTION_VALUE(
             "timeline", 0, &test.timeline, "NUMBER",
-            "test: follow this one, if the archive branches"),
+            "test: timeline to follow if the archive branches"),
         OPTION_FLAG(
             "one-replica", 0, &test.one_replica,
-            "test: act only if the nodes choose this one; for timers"),
-        OPTION_FLAG("clean", 0, &test.only_cleans, "test: only remove what a killed test has left"),
+            "test: run only if this is the chosen replica; for timers"),
+        OPTION_FLAG(
+            "clean", 0, &test.only_cleans, "test: only remove the files left by a killed test"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     const char *verb = call.count == 0 ? "" : call.words[0];
@@ -312,7 +314,7 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
     if (call.count == 1 && stanza == NULL && directory != NULL && repos_read_name(directory) == 0 &&
         (text_equal(verb, "list") || text_equal(verb, "now") || text_equal(verb, "verify"))) {
         (void)ctl_error(
-            "--repository \"%s\": give the name that pgbackrest.conf uses, from repo1 to repo%d%s",
+            "--repository \"%s\": specify the name used in pgbackrest.conf, from repo1 to repo%d%s",
             directory, BACKUPS_REPOSITORIES,
             text_equal(verb, "list") ? ", or a directory together with --stanza" : "");
         return CTL_USAGE;
@@ -324,15 +326,17 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
     if (backup_read_node(&job, !lists, &err) != STATUS_OK) {
         status = ctl_fail(&err);
     } else if (job.node.file.conf.witness && enables) {
-        (void)printf("This node is a witness, and needs nothing for backups.\n");
+        (void)printf("This node is a witness, and needs no backup setup.\n");
         status = CTL_OK;
     } else if (job.node.file.conf.witness) {
-        status = ctl_error("this node is a witness; run this on one that has a PostgreSQL");
+        status =
+            ctl_error("this node is a witness; run this command on a node that runs PostgreSQL");
     } else if (enables && further == NULL) {
         status =
             backup_enable(&job, repos_read_name(call.words[1]) == 1 ? NULL : call.words[1], stanza);
     } else if (job.node.dynamic.backup.stanza == NULL) {
-        status = ctl_error("backups are off; `" CTL_NAME " backup enable DIR` turns them on");
+        status =
+            ctl_error("backups are disabled; enable them with `" CTL_NAME " backup enable DIR`");
     } else {
         repos_choose(&job.repository.backup, further != NULL ? further : directory);
         if (lists) {

@@ -94,7 +94,8 @@ int cmd_pgbackrest(struct ctl *ctl, int argc, char **argv)
 
     if (argc > WORDS_MAX) {
         return ctl_error(
-            "give fewer than %d words, and the other options in pgbackrest.conf", WORDS_MAX);
+            "specify fewer than %d arguments, and put the other options in pgbackrest.conf",
+            WORDS_MAX);
     }
     for (int i = 1; i < argc; i++) {
         words[i] = argv[i];
@@ -106,9 +107,11 @@ int cmd_pgbackrest(struct ctl *ctl, int argc, char **argv)
     if (backup_read_node(&job, false, &err) != STATUS_OK) {
         status = ctl_fail(&err);
     } else if (job.node.file.conf.witness) {
-        status = ctl_error("this node is a witness; run this on one that has a PostgreSQL");
+        status =
+            ctl_error("this node is a witness; run this command on a node that runs PostgreSQL");
     } else if (job.repository.backup.stanza == NULL) {
-        status = ctl_error("backups are off; `" CTL_NAME " backup enable DIR` turns them on");
+        status =
+            ctl_error("backups are disabled; enable them with `" CTL_NAME " backup enable DIR`");
     } else {
         status = run_words(&job, words, argc);
     }

@@ -59,8 +59,8 @@ static enum status check_archive(const struct backup_job *job, struct err *err)
     if (backup_is_told(job, COLUMN_STAYS_OFF) || told(job, COLUMN_LIBRARY) != NULL) {
         return ERR(
             err, REFUSED,
-            "PostgreSQL has %s here, so pgBackRest would get no WAL; remove that parameter, and "
-            "reload",
+            "PostgreSQL has %s on this node, so pgBackRest would receive no WAL; remove that "
+            "parameter, and reload",
             backup_is_told(job, COLUMN_STAYS_OFF) ? "archive_mode = off" : "an archive_library");
     }
     if (command == NULL || is_daemons(job, command)) {
@@ -71,16 +71,16 @@ static enum status check_archive(const struct backup_job *job, struct err *err)
           has_word(command, "--stanza ", backup->stanza))) {
         return ERR(
             err, REFUSED,
-            "PostgreSQL has an archive_command of yours here, which is never overwritten; remove "
-            "it, and reload. If it runs pgBackRest, you can keep it: give its stanza with "
-            "--stanza, and no directory");
+            "PostgreSQL on this node has a custom archive_command, which is never overwritten; "
+            "remove it, and reload. If it runs pgBackRest, you can keep it: specify its stanza "
+            "with --stanza, and omit the directory");
     }
     if (!job->node.file.conf.tags.nofailover && !job->node.file.conf.tags.novote &&
         push_check(&job->repository, command, job->node.postgresql.data_dir, err) != STATUS_OK) {
         return err->status;
     }
-    (void)printf(
-        "Your archive_command stays. If a timer of yours makes backups in repo1, stop it.\n");
+    (void)printf("Your archive_command is kept. If you have a timer that takes backups in repo1, "
+                 "stop it.\n");
     return STATUS_OK;
 }
 
@@ -112,7 +112,7 @@ static enum status judge_stanza(
         (!job->is_new && job->node.dynamic.standby_cluster.active && !is_on)) {
         return ERR(
             err, REFUSED,
-            "the stanza %s in this repository is that of another cluster; give another name with "
+            "stanza %s in this repository belongs to another cluster; specify another name with "
             "--stanza",
             backup->stanza);
     }
@@ -187,13 +187,14 @@ static int set_keys(const struct backup_job *job)
     if (cluster_patch(ctl, body, NULL, NULL, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
-    (void)printf("Success: backups are on, in the stanza %s.\n", backup->stanza);
+    (void)printf("Success: backups are enabled, in stanza %s.\n", backup->stanza);
     if (backup->keep == CONF_UNSET && tree_get(section, "keep") == NULL) {
-        (void)printf("They expire as pgbackrest.conf says, unless you set auto_backup.keep.\n");
+        (void)printf(
+            "They expire according to pgbackrest.conf, unless you set auto_backup.keep.\n");
     } else if (retention[0] != '\0') {
         (void)printf(
-            "Warning: auto_backup.keep decides what expires, and not repo1-retention-full=%s in "
-            "pgbackrest.conf. To let that file decide, run `" CTL_NAME
+            "Warning: auto_backup.keep overrides repo1-retention-full=%s in pgbackrest.conf. To "
+            "use the retention from that file, run `" CTL_NAME
             " edit-config -s auto_backup.keep=null`.\n",
             retention);
     }
@@ -269,7 +270,7 @@ static int turn_on(void *argument)
     struct err err;
 
     if (is_same_place(&job->node.dynamic.backup, &job->repository.backup)) {
-        (void)printf("Backups are on already, and %s can write to their repository.\n", name);
+        (void)printf("Backups are already enabled, and %s can write to the repository.\n", name);
         return CTL_OK;
     }
     text_init(&text, unmarked, sizeof unmarked);
@@ -279,7 +280,7 @@ static int turn_on(void *argument)
     if (text.length > 0) {
         (void)printf(
             "%s can write to the repository. Nothing has changed yet: run the same command on %s.\n"
-            "If you have done that already, the nodes do not have the same repository.\n",
+            "If you already did, the nodes do not share the same repository.\n",
             name, unmarked);
         return CTL_OK;
     }
@@ -305,8 +306,10 @@ static int restart(void *argument)
     }
     if (!job->restarts) {
         if (!archives) {
-            (void)printf("The archive and the first backup begin when PostgreSQL has restarted. "
-                         "For that, run:\n\n    sudo " CTL_NAME " restart --pending\n");
+            (void)printf("Archiving and the first backup start after PostgreSQL restarts. To "
+                         "restart it, run:\n"
+                         "\n"
+                         "    sudo " CTL_NAME " restart --pending\n");
         }
         return CTL_OK;
     }

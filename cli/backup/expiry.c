@@ -61,7 +61,7 @@ static void tell(const struct backups_expiry_facts *facts)
         return;
     }
     when_print(backups_first_wall_ms(expiry.edge), 'T', time);
-    (void)printf("Restores then go back to %s. ", time);
+    (void)printf("The earliest restore point will then be %s. ", time);
     if (expiry.yields) {
         (void)printf(
             "That is less than auto_backup.keep_days, because the volume is nearly full.\n");
@@ -109,6 +109,6 @@ void backup_tell_expiry(const struct backup_job *job, const struct backups_progr
         backups_free(&found);
     }
     if (status != STATUS_OK) {
-        (void)printf("Warning: it is not known which backups expire next: %s\n", err.text);
+        (void)printf("Warning: could not determine which backups expire next: %s\n", err.text);
     }
 }

@@ -81,9 +81,9 @@ int backup_schedule_further(const struct backup_job *job)
         return ctl_fail(&err);
     }
     (void)printf(
-        "The primary now takes backups in repo%u, as auto_backup.offsite_every says. They expire "
-        "only if pgbackrest.conf has repo%u-retention-full. `" CTL_NAME
-        " list` warns if another node lacks this repository.\n",
+        "The primary now takes backups in repo%u, at the interval auto_backup.offsite_every. They "
+        "expire only if pgbackrest.conf sets repo%u-retention-full. `" CTL_NAME
+        " list` warns if this repository is missing on another node.\n",
         number, number);
     return CTL_OK;
 }

@@ -51,6 +51,6 @@ enum status backup_inherit(
             return err->status;
         }
     }
-    (void)printf("This cluster has taken over its backups from before the major upgrade.\n");
+    (void)printf("This cluster took over its backups from before the major upgrade.\n");
     return STATUS_OK;
 }

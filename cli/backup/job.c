@@ -58,7 +58,7 @@ enum status backup_ask_server(struct backup_job *job, struct err *err)
         postgresql->database};
     if (run_become(postgresql->data_dir, err) != STATUS_OK ||
         server_read_pid(postgresql->data_dir, &job->postmaster, err) != STATUS_OK) {
-        err_add_context(err, "PostgreSQL must run on this node");
+        err_add_context(err, "PostgreSQL must be running on this node");
         return err->status;
     }
     return socket_dir[0] == '/' && ask_at(job, socket_dir, err) == STATUS_OK

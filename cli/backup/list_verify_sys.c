@@ -39,10 +39,10 @@ enum status backup_check_owner(const struct backup_job *job, struct err *err)
     backups_free(&found);
     return is_others
                ? ERR(err, REFUSED,
-                     "another cluster with a copy of this database has made the backups in the "
-                     "stanza %s; give this one its own with `" CTL_NAME
-                     " backup enable --stanza NAME`. If that cluster is lost, the first backup of "
-                     "this one takes the stanza over",
+                     "the backups in stanza %s were taken by another cluster with a copy of this "
+                     "database; create a separate stanza for this cluster with `" CTL_NAME
+                     " backup enable --stanza NAME`. If the other cluster is lost, the first "
+                     "backup of this cluster takes over the stanza",
                      job->repository.backup.stanza)
                : STATUS_OK;
 }
@@ -84,7 +84,7 @@ static void print_repository(const struct node *repository)
         text_add(&text, " old");
     }
     if (read_time(repository, "to") != 0) {
-        text_add(&text, ", and restores reach from ");
+        text_add(&text, ", and you can restore from ");
         visible_add(&text, member_field(repository, "from"));
         text_add(&text, " to at least ");
         visible_add(&text, member_field(repository, "to"));
@@ -99,7 +99,7 @@ int backup_show_windows(struct ctl *ctl)
     struct err err;
 
     if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
-        (void)printf("No daemon tells whether the archive has gaps: %s\n", err.text);
+        (void)printf("No daemon reported whether the archive has gaps: %s\n", err.text);
         return CTL_OK;
     }
     print_windows(cluster);
@@ -118,7 +118,7 @@ static void print_damage(const char *finder, const struct backups_note *note)
     if (note->words[0] != '\0') {
         when_print(note->wall_ms / 1000 * 1000, 'T', time);
         (void)printf(
-            "At %s %s found these backups or segments damaged or lost:%s\n", time, finder,
+            "At %s, %s found these backups or segments damaged or missing:%s\n", time, finder,
             note->words);
     }
 }
@@ -129,14 +129,14 @@ int backup_show_noted(const struct repository *repository)
     struct err err;
 
     if (repository_read(repository, &found, &err) != STATUS_OK) {
-        (void)printf("The stanza does not tell whether it is damaged: %s\n", err.text);
+        (void)printf("Could not read whether the stanza is damaged: %s\n", err.text);
         return CTL_OK;
     }
     print_damage("a verification", &found.verified);
     print_damage("the primary", &found.damage);
     backups_free(&found);
-    (void)printf("This list shows no gaps of the archive. `" CTL_NAME
-                 " restore` looks for them.\n");
+    (void)printf("This list does not show gaps in the archive. `" CTL_NAME
+                 " restore` checks for them.\n");
     return CTL_OK;
 }
 
@@ -164,9 +164,10 @@ static enum status read_all(
 
     if (backups_newest(found) == NULL) {
         return ERR(
-            err, NOT_FOUND, "the stanza has no backup yet; `" CTL_NAME " backup now` makes one");
+            err, NOT_FOUND,
+            "the stanza has no backup yet; take one with `" CTL_NAME " backup now`");
     }
-    (void)printf("pgBackRest reads each file of the stanza %s.\n", repository->backup.stanza);
+    (void)printf("pgBackRest is reading every file in stanza %s.\n", repository->backup.stanza);
     backups_verify_begin(
         &verification.verify, found, u64_max(clock_wall_ms(), found->verified.wall_ms + 1000));
     backups_call_verify(&call, &repository->backup);
@@ -177,8 +178,9 @@ static enum status read_all(
     why = backups_verify_end(&verification.verify, &afterwards);
     backups_free(&afterwards);
     found->verified = verification.verify.note;
-    return why == NULL ? STATUS_OK
-                       : ERR(err, INVALID, "%s; `" BACKUP_PROGRAM " verify` shows its words", why);
+    return why == NULL
+               ? STATUS_OK
+               : ERR(err, INVALID, "%s; run `" BACKUP_PROGRAM " verify` to see its output", why);
 }
 
 /* The daemon stores the result, because it knows when pgBackRest's lock is free. */
@@ -225,10 +227,10 @@ static int conclude(struct ctl *ctl, const struct backups_note *note)
         (void)printf("These backups and segments are damaged:%s\n", note->words);
     }
     while (backup == NULL || !has_taken(backup, note->wall_ms)) {
-        await_tell(&await, "Waiting for the daemon to look for gaps in the archive");
+        await_tell(&await, "Waiting for the daemon to check the archive for gaps");
         if (!await_more(&await)) {
-            return ctl_error("the daemon has not looked for gaps in the archive; `" CTL_NAME
-                             " list` says why");
+            return ctl_error("the daemon did not check the archive for gaps; `" CTL_NAME
+                             " list` shows why");
         }
         if (ctl_get(ctl, "/cluster", &cluster, NULL, &err) != STATUS_OK) {
             return ctl_fail(&err);
@@ -240,10 +242,10 @@ static int conclude(struct ctl *ctl, const struct backups_note *note)
     }
     print_windows(cluster);
     if (note->words[0] != '\0' || member_flag(backup, "damaged")) {
-        return ctl_error("files of the repository are damaged or missing; `" CTL_NAME
-                         " list` says if anything is left to do");
+        return ctl_error("files in the repository are damaged or missing; `" CTL_NAME
+                         " list` shows whether you need to act");
     }
-    (void)printf("Success: no file of the repository is damaged or lost.\n");
+    (void)printf("Success: no file in the repository is damaged or missing.\n");
     return CTL_OK;
 }
 
@@ -261,7 +263,7 @@ int backup_verify(const struct backup_job *job)
     }
     status = version >= BACKUPS_VERSION_VERIFIES
                  ? read_all(&job->repository, &found, &err)
-                 : ERR(&err, REFUSED, "this pgBackRest cannot verify; %s",
+                 : ERR(&err, REFUSED, "this version of pgBackRest cannot verify backups; %s",
                        repository_advise_install(BACKUPS_VERSION_VERIFIES));
     backups_free(&found);
     if (status != STATUS_OK || hand_over(job, &found.verified, &err) != STATUS_OK) {
@@ -280,11 +282,12 @@ void backup_warn_of_copies(const struct backup_job *job, uint64_t since_wall_ms)
     text_init(&oids, bytes, sizeof bytes);
     if (!server_list_new_databases(
             job->node.postgresql.data_dir, since_wall_ms, UINT64_MAX, &oids)) {
-        (void)printf("Warning: it is not known whether a database was copied during this backup\n");
+        (void)printf(
+            "Warning: could not determine whether a database was copied during this backup\n");
     } else if (bytes[0] != '\0') {
         (void)printf(
             "Warning: a database was created or moved during this backup. Unless it was created "
-            "with the strategy wal_log, the default since PostgreSQL 15, a restore from this "
-            "backup may give it wrong rows, so make another one\n");
+            "with the strategy wal_log, the default since PostgreSQL 15, it may contain wrong rows "
+            "after a restore from this backup, so take another backup\n");
     }
 }

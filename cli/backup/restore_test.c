@@ -36,7 +36,8 @@ static enum status read_machine(
         test->is_node = backup_read_node(job, false, err) == STATUS_OK;
     }
     if (test->is_node && job->node.file.conf.raft.data_dir == NULL) {
-        return ERR(err, INVALID, "the settings lack raft.data_dir; see `" CTL_NAME " check`");
+        return ERR(
+            err, INVALID, "raft.data_dir is missing from the settings; see `" CTL_NAME " check`");
     }
     if (test->is_node) {
         return STATUS_OK;
@@ -47,9 +48,9 @@ static enum status read_machine(
     if (request->stanza == NULL && !request->only_cleans) {
         return ERR(
             err, INVALID,
-            "this machine has no settings of a node that can be read. Use sudo on a node, or name "
-            "the backups with --stanza, and with --repository unless pgbackrest.conf has their "
-            "place");
+            "this machine has no readable node settings. Use sudo on a node, or specify the "
+            "backups with --stanza, and add --repository unless pgbackrest.conf has their "
+            "location");
     }
     return STATUS_OK;
 }
@@ -66,7 +67,9 @@ static enum status read_options(
     }
     repos_choose(&recovery->backup, request->repository);
     if (recovery->backup.stanza == NULL) {
-        return ERR(err, INVALID, "backups are off; `" CTL_NAME " backup enable DIR` turns them on");
+        return ERR(
+            err, INVALID,
+            "backups are disabled; enable them with `" CTL_NAME " backup enable DIR`");
     }
     if (request->superuser != NULL) {
         recovery->user = request->superuser;
@@ -77,11 +80,12 @@ static enum status read_options(
     }
     if (request->timeline != NULL &&
         (!value_count(request->timeline, &line) || line < 1 || line > UINT32_MAX)) {
-        return ERR(err, INVALID, "--timeline %s: give a number from 1 on", request->timeline);
+        return ERR(err, INVALID, "--timeline %s: specify a positive integer", request->timeline);
     }
     recovery->plan.line = (uint32_t)line;
     if (request->scratch != NULL && request->scratch[0] != '/') {
-        return ERR(err, INVALID, "--scratch: give an absolute path, not \"%s\"", request->scratch);
+        return ERR(
+            err, INVALID, "--scratch: specify an absolute path, not \"%s\"", request->scratch);
     }
     if (backup_access_check_names(&recovery->backup, err) != STATUS_OK ||
         checks_load(&test->checks, &request->files, &request->databases, err) != STATUS_OK) {
@@ -124,7 +128,8 @@ static enum status become_owner(
 static enum status refuse_inside(const char *parent, const char *used, struct err *err)
 {
     if (used != NULL && dirs_lies_in(parent, used)) {
-        return ERR(err, INVALID, "--scratch must not lie in \"%s\", which the cluster uses", used);
+        return ERR(
+            err, INVALID, "--scratch must not be inside \"%s\", which the cluster uses", used);
     }
     return STATUS_OK;
 }
@@ -150,7 +155,7 @@ static enum status find_parent(
         dirs_resolve(PARENT_ELSEWHERE, parent);
     }
     if (strlen(parent) > PARENT_BYTES_MAX) {
-        return ERR(err, INVALID, "--scratch: give a path of at most %d bytes", PARENT_BYTES_MAX);
+        return ERR(err, INVALID, "--scratch: specify a path of at most %d bytes", PARENT_BYTES_MAX);
     }
     if (refuse_inside(parent, data_dir, err) != STATUS_OK ||
         (data_dir != NULL && links_each(data_dir, refuse_behind_link, parent, err) != STATUS_OK)) {
@@ -160,7 +165,7 @@ static enum status find_parent(
     if (test->recovery.backup.directory != NULL) {
         dirs_copy_path(real, test->recovery.backup.directory);
         if (text_starts_with(DIRS_PATH("%s/", parent), DIRS_PATH("%s/", real))) {
-            return ERR(err, INVALID, "--scratch must not lie in the repository \"%s\"", real);
+            return ERR(err, INVALID, "--scratch must not be inside the repository \"%s\"", real);
         }
     }
     return STATUS_OK;
@@ -291,8 +296,9 @@ static bool tell_early_end(const struct node *cluster)
     for (size_t at = 0; findings_next(&found, &at, &one);) {
         if (ends_archive_early(&one)) {
             (void)printf(
-                "Warning: `" CTL_NAME " list` says of %s: %s [%s]\n", member_field(leader, "name"),
-                finding_sentence(&one, sentence, sizeof sentence), one.name);
+                "Warning: `" CTL_NAME " list` reports for %s: %s [%s]\n",
+                member_field(leader, "name"), finding_sentence(&one, sentence, sizeof sentence),
+                one.name);
             has_told = true;
         }
     }
@@ -307,14 +313,14 @@ static void tell_success(const struct restore_test *test, const struct node *clu
 
     amount_add_span(&took, outcome->took_ms);
     if (!tests_own_backups(test) || !tell_early_end(cluster)) {
-        (void)printf("Success: the restore works, and took %s. The copy is removed\n", took.data);
+        (void)printf("Success: the restore worked, and took %s. The copy was removed\n", took.data);
         return;
     }
     when_print(outcome->commit_wall_ms, 'T', time);
     (void)printf(
-        "Success: the restore came as far as %s%s, and took %s. The archive may lack all later "
-        "commits. The copy is removed\n",
-        outcome->commit_wall_ms == 0 ? "the end of the backup" : "the commit of ",
+        "Success: the restore reached %s%s, and took %s. All later commits may be missing from the "
+        "archive. The copy was removed\n",
+        outcome->commit_wall_ms == 0 ? "the end of the backup" : "the commit at ",
         outcome->commit_wall_ms == 0 ? "" : time, took.data);
 }
 
@@ -332,14 +338,14 @@ static int finish(
     add_outcome(test, record);
     if (tests_own_backups(test) &&
         restore_test_write(test->scratch.state_dir, record, &err) != STATUS_OK) {
-        status = ctl_error("this node cannot keep the result: %s", err.text);
+        status = ctl_error("this node could not save the result: %s", err.text);
     }
     if (outcome->verdict == RESTORE_TEST_REFUSED) {
         return ctl_error(
             "the test has no result, because %s: %s", outcome->cause, outcome->err.text);
     }
     if (outcome->verdict == RESTORE_TEST_FAILED) {
-        return ctl_error("the test has failed, because %s: %s", outcome->cause, outcome->err.text);
+        return ctl_error("the test failed, because %s: %s", outcome->cause, outcome->err.text);
     }
     if (status == CTL_OK) {
         tell_success(test, cluster);
@@ -356,7 +362,7 @@ static int clean(struct restore_test *test)
     const enum status status = become_owner(test, &state_dir, &err);
 
     if (status == STATUS_NOT_FOUND || (status == STATUS_OK && !scratch_is_noted(state_dir))) {
-        (void)printf("No test has left anything\n");
+        (void)printf("No files are left over from earlier tests\n");
         return CTL_OK;
     }
     if (status != STATUS_OK || scratch_lock(&test->scratch, state_dir, &err) != STATUS_OK ||
@@ -379,7 +385,7 @@ static int run(
 
     if (request->one_replica && chosen != NULL &&
         !text_equal(chosen, test->job->node.file.conf.name)) {
-        (void)printf("This node leaves the test to %s, which needs the timer too\n", chosen);
+        (void)printf("This node leaves the test to %s, which also needs the timer\n", chosen);
         return CTL_OK;
     }
     if (read_options(test, request, err) != STATUS_OK ||
@@ -400,7 +406,7 @@ static int run(
         (void)restore_test_end(test, RESTORE_TEST_REFUSED, "no healthy replica is known");
     } else if (test->is_of_timer && checks_prepare(&test->checks, err) != STATUS_OK) {
         /* Nobody reads the output of the timer, so this needs a finding. */
-        (void)restore_test_end(test, RESTORE_TEST_FAILED, "a file of --sql cannot be run");
+        (void)restore_test_end(test, RESTORE_TEST_FAILED, "a --sql file cannot be run");
     } else if (
         scratch_remove_left(&test->scratch, err) != STATUS_OK ||
         scratch_open(&test->scratch, parent, test->is_node, err) != STATUS_OK) {
@@ -426,7 +432,7 @@ int restore_test_command(struct backup_job *job, const struct restore_test_reque
         status = clean(&test);
     } else {
         if (test.is_node && ctl_cluster(job->ctl, NULL, &cluster, &err) != STATUS_OK) {
-            (void)printf("The cluster does not answer: %s\n", err.text);
+            (void)printf("The cluster is not responding: %s\n", err.text);
             cluster = NULL;
         }
         status = run(&test, request, cluster);

@@ -24,7 +24,8 @@ enum status checks_load(
     struct err *err)
 {
     if (databases->count != 0 && databases->count != files->count) {
-        return ERR(err, INVALID, "--database says where checks run, so give one for each --sql");
+        return ERR(
+            err, INVALID, "--database selects where the checks run, so specify one for each --sql");
     }
     for (size_t i = 0; i < files->count; i++) {
         struct checks_file *file = &checks->files[i];
@@ -41,7 +42,8 @@ enum status checks_load(
         checks->count++;
         if (strlen(file->sql) != length || strspn(file->sql, " \t\r\n") == length) {
             return ERR(
-                err, INVALID, "--sql: \"%s\" is empty or no text; give a file of SQL in UTF-8",
+                err, INVALID,
+                "--sql: \"%s\" is empty or not a text file; specify an SQL file in UTF-8",
                 file->path);
         }
     }
@@ -114,8 +116,7 @@ static enum status read_tables(struct query *list, struct query *reader, struct 
     for (uint32_t row = 0; row < query_row_count(list); row++) {
         const char *table = query_value(list, row, 0);
 
-        await_tell(
-            &progress, "%" PRIu32 " of %" PRIu32 " tables are read", row, query_row_count(list));
+        await_tell(&progress, "Read %" PRIu32 " of %" PRIu32 " tables", row, query_row_count(list));
         if (query_run(reader, DIRS_PATH("SELECT FROM ONLY %s LIMIT 1", table), err) != STATUS_OK) {
             err_add_context(err, "the table %s", table);
             return err->status;
@@ -157,7 +158,9 @@ static enum status ask_server(
     }
     if (status != STATUS_OK) {
         err_add_context(
-            err, "this machine needs the cluster's locales, and --superuser if that is not %s",
+            err,
+            "this machine needs the cluster's locales, and you must specify --superuser if the "
+            "superuser is not %s",
             recovery->user);
         return status;
     }
@@ -211,7 +214,8 @@ static enum status judge_column(
     if (query_row_count(query) == 0) {
         /* Otherwise a check of the newest row would pass for an empty table. */
         return is_boolean && progress->row_count == 0
-                   ? ERR(err, REFUSED, "\"%s\" is not true, because there is no row", name)
+                   ? ERR(err, REFUSED, "\"%s\" is not true, because the query returned no rows",
+                         name)
                    : STATUS_OK;
     }
     value = query_value(query, 0, column);
@@ -252,7 +256,7 @@ static enum status run_file(
     if (status == STATUS_OK) {
         status = query_run_each(query, text_after_bom(file->sql), judge, &progress, err);
     } else {
-        err_add_context(err, "no login to the copy, which has only what is in the archive");
+        err_add_context(err, "could not log in to the copy, which contains only what was archived");
     }
     query_close(query);
     if (status == STATUS_OK && progress.passed == 0) {

@@ -27,7 +27,7 @@
 #define LOW_IO_PRIORITY (2 << 13 | 7)
 #define IO_OF_PROCESS   1
 
-#define NO_ROOM    "there is too little disk space"
+#define NO_ROOM    "there is not enough disk space"
 #define NO_PROGRAM "a program is missing or too old"
 #define DAMAGED    "the newest backup is damaged"
 #define NEW_BACKUP "; find the cause, and run `" CTL_NAME " backup now --full`"
@@ -80,21 +80,21 @@ static enum status judge_catalogue(
     if (backups->count == 0 && test->expects_backups) {
         (void)ERR(
             err, NOT_FOUND,
-            "the stanza \"%s\" had backups, and this machine finds none; check that the repository "
-            "is mounted",
+            "stanza \"%s\" had backups, but this machine finds none; check that the repository is "
+            "mounted",
             stanza);
-        return restore_test_end(test, RESTORE_TEST_FAILED, "the backups are gone");
+        return restore_test_end(test, RESTORE_TEST_FAILED, "the backups are missing");
     }
     if (newest == NULL) {
         (void)ERR(
             err, NOT_FOUND,
-            "wait for the first one of the stanza \"%s\". If it should have one, check its name, "
-            "and that the repository is mounted",
+            "wait for the first backup in stanza \"%s\". If it should already have one, check the "
+            "stanza name, and that the repository is mounted",
             stanza);
         return restore_test_end(test, RESTORE_TEST_REFUSED, "there is no backup yet");
     }
     if (newest->is_broken) {
-        (void)ERR(err, CORRUPT, "the last verification has refused %s" NEW_BACKUP, newest->label);
+        (void)ERR(err, CORRUPT, "%s failed the last verification" NEW_BACKUP, newest->label);
         return restore_test_end(test, RESTORE_TEST_FAILED, DAMAGED);
     }
     if (newest->has_bad_pages) {
@@ -120,7 +120,7 @@ static enum status plan(struct restore_test *test, struct err *err)
     backups_free(&backups);
     if (status == STATUS_OK && recovery_plan(&test->recovery, err) != STATUS_OK) {
         return restore_test_end(
-            test, RESTORE_TEST_FAILED, "no backup leads to the end of the archive");
+            test, RESTORE_TEST_FAILED, "no backup can be recovered to the end of the archive");
     }
     if (status == STATUS_OK && test->recovery.plan.has_passed_over) {
         (void)ERR(err, CORRUPT, "only an older backup can be read" NEW_BACKUP);
@@ -149,7 +149,8 @@ static enum status check_machine(struct restore_test *test, struct err *err)
     const uint32_t major = recovery->plan.major;
 
     if (!this_node_find_programs(&test->job->node.postgresql, major, test->programs)) {
-        (void)ERR(err, NOT_FOUND, "install PostgreSQL %u, which the backup needs", (unsigned)major);
+        (void)ERR(
+            err, NOT_FOUND, "install PostgreSQL %u, which the backup requires", (unsigned)major);
         return restore_test_end(test, RESTORE_TEST_REFUSED, NO_PROGRAM);
     }
     recovery->programs = test->programs;
@@ -175,7 +176,7 @@ static enum status restore(struct restore_test *test, struct err *err)
     }
     if (!text_equal(first.label, test->recovery.plan.label)) {
         (void)ERR(
-            err, CORRUPT, "%s does not restore, although %s still does" NEW_BACKUP, first.label,
+            err, CORRUPT, "%s cannot be restored, although %s still can" NEW_BACKUP, first.label,
             test->recovery.plan.label);
         return restore_test_end(test, RESTORE_TEST_FAILED, DAMAGED);
     }
@@ -196,7 +197,7 @@ static enum status rehearse(struct restore_test *test, struct err *err)
         return restore_test_end(test, RESTORE_TEST_FAILED, "a restored database cannot be read");
     }
     if (checks_run(&test->checks, &test->recovery, err) != STATUS_OK) {
-        return restore_test_end(test, RESTORE_TEST_FAILED, "a check of --sql does not hold");
+        return restore_test_end(test, RESTORE_TEST_FAILED, "a --sql check did not pass");
     }
     return STATUS_OK;
 }
@@ -256,11 +257,11 @@ void restore_test_try(struct restore_test *test)
         (void)waitpid(test->child, NULL, 0); /* It is killed, and must start nothing more. */
     }
     if (is_stopped != 0 && outcome->verdict != RESTORE_TEST_PASSED) {
-        (void)ERR(&outcome->err, REFUSED, "a signal has ended it; run it again");
+        (void)ERR(&outcome->err, REFUSED, "it was terminated by a signal; run it again");
         (void)restore_test_end(test, RESTORE_TEST_REFUSED, "it was stopped");
     } else if (status == RUN_TIMED_OUT) {
         (void)restore_test_end(test, RESTORE_TEST_REFUSED, NO_ROOM);
     } else if (status != 0) {
-        (void)restore_test_end(test, RESTORE_TEST_REFUSED, "its process has ended early");
+        (void)restore_test_end(test, RESTORE_TEST_REFUSED, "its process exited early");
     }
 }

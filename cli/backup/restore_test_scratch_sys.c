@@ -21,7 +21,7 @@
 #define DIR_NAME  PRODUCT_NAME "-backup-test"
 #define LOCK_NAME "backup-test.lock"
 #define LINK_NAME "backup-test.scratch"
-#define ELSEWHERE "give a directory on another volume with --scratch"
+#define ELSEWHERE "specify a directory on another volume with --scratch"
 #define MB        UINT64_C(1000000)
 #define END_MS    30000
 #define POLL_MS   20
@@ -42,7 +42,8 @@ static enum status lock(int fd, const char *path, struct err *err)
     error = errno;
     (void)close(fd);
     if (error == EWOULDBLOCK) {
-        return ERR(err, REFUSED, "another `backup test` holds \"%s\"; wait for its end", path);
+        return ERR(
+            err, REFUSED, "another `backup test` has locked \"%s\"; wait for it to finish", path);
     }
     return ERR(err, IO, "could not lock \"%s\": %s", path, strerror(error));
 }
@@ -55,7 +56,7 @@ enum status scratch_lock(struct scratch *scratch, const char *state_dir, struct 
     *scratch = (struct scratch){.state_dir = state_dir, .fd = -1};
     if (fd == -1) {
         return ERR(
-            err, IO, "PostgreSQL's user must be able to write \"%s\": %s", path, strerror(errno));
+            err, IO, "the PostgreSQL user must be able to write \"%s\": %s", path, strerror(errno));
     }
     return lock(fd, path, err);
 }
@@ -74,7 +75,8 @@ static enum status take(struct scratch *scratch, const char *dir, struct err *er
 
     if (lstat(dir, &info) != 0 || !S_ISDIR(info.st_mode) || info.st_uid != geteuid()) {
         return ERR(
-            err, INVALID, "\"%s\" is in the way, and no test has made it; move it away", dir);
+            err, INVALID, "\"%s\" already exists and was not created by a test; move it elsewhere",
+            dir);
     }
     scratch->fd = open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (scratch->fd == -1) {
@@ -99,7 +101,7 @@ static enum status end_programs(const char *dir, struct err *err)
         proc_is_postmaster(postmaster.pid, data, "postgres") &&
         proc_signal(postmaster.pid, SIGQUIT)) {
         while (proc_is_postmaster(postmaster.pid, data, "postgres") && await_more(&await)) {
-            await_tell(&await, "Waiting for the server of the test to stop");
+            await_tell(&await, "Waiting for the test server to stop");
         }
     }
     if (proc_end_marked(
@@ -141,7 +143,7 @@ static enum status remove_dir(struct scratch *scratch, const char *dir, struct e
     if (take(scratch, dir, err) != STATUS_OK || scratch_close(scratch, err) != STATUS_OK) {
         return err->status;
     }
-    (void)printf("Removed \"%s\", which an earlier test had left\n", dir);
+    (void)printf("Removed \"%s\", which was left by an earlier test\n", dir);
     return STATUS_OK;
 }
 
@@ -154,7 +156,7 @@ enum status scratch_remove_left(struct scratch *scratch, struct err *err)
         return STATUS_OK;
     }
     if (readlink(link, dir, sizeof dir - 1) == -1 || !text_ends_with(dir, "/" DIR_NAME)) {
-        return ERR(err, INVALID, "\"%s\" is no link to the directory of a test; remove it", link);
+        return ERR(err, INVALID, "\"%s\" is not a link to a test directory; remove it", link);
     }
     if (remove_dir(scratch, dir, err) != STATUS_OK) {
         return err->status;
@@ -169,7 +171,8 @@ enum status scratch_open(struct scratch *scratch, const char *parent, bool is_no
 
     if (access(parent, W_OK | X_OK) != 0 || statvfs(parent, &volume) != 0) {
         return ERR(
-            err, INVALID, "PostgreSQL's user cannot write to \"%s\": %s. Allow that, or " ELSEWHERE,
+            err, INVALID,
+            "the PostgreSQL user cannot write to \"%s\": %s. Grant write access, or " ELSEWHERE,
             parent, strerror(errno));
     }
     scratch->reserve_bytes = RESERVE_MIN_BYTES;
@@ -182,7 +185,7 @@ enum status scratch_open(struct scratch *scratch, const char *parent, bool is_no
         return err->status;
     }
     if (mkdir(dir, 0700) != 0) {
-        return ERR(err, IO, "could not make \"%s\": %s; " ELSEWHERE, dir, strerror(errno));
+        return ERR(err, IO, "could not create \"%s\": %s; " ELSEWHERE, dir, strerror(errno));
     }
     if (take(scratch, dir, err) != STATUS_OK) {
         return err->status;
@@ -201,12 +204,12 @@ enum status scratch_check_room(const struct scratch *scratch, uint64_t bytes, st
         return ERR(
             err, FULL,
             "the volume of \"%s\" had only %" PRIu64 " MB left, and %" PRIu64
-            " MB must stay free. Make room, or " ELSEWHERE,
+            " MB must stay free. Free up disk space, or " ELSEWHERE,
             scratch->dir, free_bytes / MB, scratch->reserve_bytes / MB);
     }
     return ERR(
         err, FULL,
         "the volume of \"%s\" has %" PRIu64 " MB free. The test needs %" PRIu64 " MB, and %" PRIu64
-        " MB must stay free. Make room, or " ELSEWHERE,
+        " MB must stay free. Free up disk space, or " ELSEWHERE,
         scratch->dir, free_bytes / MB, bytes / MB, scratch->reserve_bytes / MB);
 }

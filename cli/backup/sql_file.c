@@ -145,13 +145,13 @@ static enum status take_token(struct scanner *scanner, struct err *err)
     if (token[0] == '\\') {
         return ERR(
             err, INVALID,
-            "line %u has a backslash outside of quotes, as in a command of psql. The server runs "
-            "the file, so write only SQL",
+            "line %u has a backslash outside quotes, as in a psql meta-command. The server runs "
+            "the file, so use only SQL",
             line_of(scanner, scanner->at));
     }
     if (count == 0) {
         return ERR(
-            err, INVALID, "the %s that begins in line %u does not end; close it",
+            err, INVALID, "the %s that begins on line %u is not terminated; close it",
             is_comment ? "comment" : "quote", line_of(scanner, scanner->at));
     }
     scanner->has_statement |= !is_comment && token[0] != ';';

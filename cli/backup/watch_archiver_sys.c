@@ -167,18 +167,17 @@ static bool gives_up(void *argument, int pid, struct err *err)
     if (stands_still(watch, may_wait)) {
         (void)ERR(
             err, TIMEOUT,
-            "the backup waits for its WAL, and PostgreSQL has archived nothing for %d s; see "
-            "whether the repository answers, and what `" CTL_NAME " list` says",
+            "the backup is waiting for its WAL, but PostgreSQL has archived nothing for %d s; "
+            "check that the repository responds, and see `" CTL_NAME " list`",
             STANDSTILL_MS / 1000);
         return true;
     }
     if (has_vanished(watch, may_wait)) {
         (void)ERR(
             err, TIMEOUT,
-            "the backup waits for its WAL in vain, because the repository lacks %s, which "
-            "PostgreSQL "
-            "has counted as archived for %d s; see whether archive_command writes to this "
-            "repository, and what `" CTL_NAME " list` says",
+            "the backup is waiting for its WAL, but %s is missing from the repository, although "
+            "PostgreSQL has reported it as archived for %d s; check that archive_command writes to "
+            "this repository, and see `" CTL_NAME " list`",
             watch->sent, STANDSTILL_MS / 1000);
         return true;
     }
