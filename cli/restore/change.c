@@ -100,9 +100,9 @@ static int see(
         if (sight->answers && (is_so == NULL || is_so(restore, sight))) {
             return CTL_OK;
         }
-        await_tell(&await, "The daemon of this node has not %s yet", what);
+        await_tell(&await, "The daemon on this node has not %s yet", what);
     } while (await_more(&await));
-    return ctl_error("the daemon of this node has not %s; `" CTL_NAME " list` says why", what);
+    return ctl_error("the daemon on this node has not %s; `" CTL_NAME " list` shows why", what);
 }
 
 static int post(
@@ -144,12 +144,12 @@ static int plan(void *job)
     for (const struct node *at = members->first; at != NULL; at = at->next) {
         if (!member_is_witness(at) && is_away(state, at)) {
             (void)printf(
-                "%s does not answer. When it is back, it may need `" CTL_NAME " reinit`\n",
+                "%s is not responding. When it is back, it may need `" CTL_NAME " reinit`\n",
                 member_field(at, "name"));
         }
     }
     if (!member_is_leader(own_member(restore))) {
-        (void)printf("First a switchover makes this node the primary\n");
+        (void)printf("A switchover first makes this node the primary\n");
     }
     return CTL_OK;
 }
@@ -158,14 +158,14 @@ static int confirm(void *job)
 {
     const struct restore *restore = job;
     const char *question =
-        is_undo(restore) ? "Undo the restore?" : "Take the whole cluster back to that time?";
+        is_undo(restore) ? "Undo the restore?" : "Restore the whole cluster to that time?";
 
     if (!restore->force && !prompt_confirm(question)) {
         return CTL_FAILED;
     }
     return file_exists(restore->operation.journal)
-               ? ctl_error("another restore has begun on this node meanwhile, so this one does "
-                           "nothing; `" CTL_NAME " list` shows it")
+               ? ctl_error("another restore started on this node in the meantime, so this one does "
+                           "nothing; see `" CTL_NAME " list`")
                : CTL_OK;
 }
 
@@ -203,7 +203,7 @@ static int discard(void *job)
     if (serving_as_owner(job, coming_discard) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("This was called off. The cluster goes on with the data that it had\n");
+    (void)printf("The operation was cancelled. The cluster continues with its existing data\n");
     return CTL_OK;
 }
 
@@ -220,7 +220,8 @@ static int leave(void *job)
     losses = tree_child(cluster, "losses");
     restore->had_losses = cluster == NULL || (losses != NULL && losses->count > 0);
     restore->stage = RESTORE_HELD;
-    (void)printf("If this breaks off, the cluster stays paused. Then run the same command again\n");
+    (void)printf(
+        "If this command is interrupted, the cluster stays paused. In that case, run it again\n");
     return CTL_OK;
 }
 
@@ -269,7 +270,7 @@ static int begin_pause(void *job)
     }
     return sight.is_granted
                ? CTL_OK
-               : ctl_error("this node is not the primary any more, so this cannot go on");
+               : ctl_error("this node is no longer the primary, so this command cannot continue");
 }
 
 static int end_pause(void *job)
@@ -284,7 +285,7 @@ static int seal(void *job)
     if (begin_pause(job) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("The cluster is paused, and its primary stops\n");
+    (void)printf("The cluster is paused, and the primary is stopping\n");
     return serving_as_owner(job, coming_seal);
 }
 
@@ -380,9 +381,9 @@ static int turn_round(struct restore *restore)
     }
     if (is_in_use(restore, &sight)) {
         (void)ctl_error(
-            "the cluster has gone on meanwhile, so no directory is touched. Look whether its "
-            "primary has the data that you want, and whether it is still paused. Those from before "
-            "are in \"%s%s\"",
+            "the cluster resumed operation in the meantime, so no directory is changed. Check "
+            "whether the primary has the data that you want, and whether the cluster is still "
+            "paused. The previous data are in \"%s%s\"",
             restore->data, before.out);
         return release(restore, false) == CTL_OK ? OPERATION_ENDED : CTL_FAILED;
     }
@@ -438,14 +439,14 @@ static int start(void *job)
         see(restore, is_ready_or_decided, "read the data", &sight) != CTL_OK ||
         (sight.is_granted && sight.is_stopped &&
          post(restore, own_member(restore), "/restart", body, CTL_WAIT_MS) != CTL_OK) ||
-        see(restore, is_decided, "started the data", &sight) != CTL_OK) {
+        see(restore, is_decided, "started PostgreSQL", &sight) != CTL_OK) {
         return CTL_FAILED;
     }
     if (!sight.is_granted) {
-        return ctl_error("this node is not the primary any more");
+        return ctl_error("this node is no longer the primary");
     }
     restore->stage = RESTORE_SERVED;
-    (void)printf("The primary serves these data\n");
+    (void)printf("The primary is running with these data\n");
     return CTL_OK;
 }
 
@@ -488,8 +489,9 @@ static bool copy_replicas(const struct restore *restore)
 
 static int leave_behind(void)
 {
-    (void)ctl_error("the primary serves, but a replica does not follow it yet. `" CTL_NAME
-                    " list` says why, and `" CTL_NAME " reinit --from-leader` copies it");
+    (void)ctl_error("the primary is running, but a replica is not following it yet. `" CTL_NAME
+                    " list` shows why, and `" CTL_NAME
+                    " reinit --from-leader` rebuilds the replica");
     return OPERATION_ENDED;
 }
 
@@ -508,7 +510,7 @@ static int resume(void *job)
         return ctl_error("the cluster is still paused");
     }
     (void)printf(
-        "The data of before are in \"%s%s\". When you no longer need them, run on this node: "
+        "The previous data are in \"%s%s\". When you no longer need them, run on this node: "
         "sudo " CTL_NAME " restore --done\n",
         restore->data, restore->facts.out);
     if (restore->recovery.plan.pages == RECOVERY_PAGES_DAMAGED) {
@@ -550,7 +552,7 @@ static int follow(void *job)
     const struct restore *restore = job;
     struct await await = await_begin(restore->ctl, WAIT_MS, 5 * POLL_MS);
 
-    (void)printf("The replicas are being copied\n");
+    (void)printf("The replicas are being rebuilt\n");
     while (!all_follow(restore, &await)) {
         if (!await_more(&await)) {
             return leave_behind();
@@ -560,10 +562,11 @@ static int follow(void *job)
      * restore or since, must stay in sight. */
     if (restore->had_losses || restore->epoch == 0 || look(restore).epoch != restore->epoch ||
         post(restore, own_member(restore), "/acknowledge", NULL, CTL_QUERY_MS) != CTL_OK) {
-        (void)printf("`" CTL_NAME " list` may report what was given up as lost commits. Look at "
-                     "`" CTL_NAME " lost`, and end that with its option --acknowledge\n");
+        (void)printf("`" CTL_NAME
+                     " list` may report the discarded commits as lost. Review them with `" CTL_NAME
+                     " lost`, and clear the report with its option --acknowledge\n");
     }
-    (void)printf("The replicas follow\n");
+    (void)printf("The replicas are following the primary\n");
     return CTL_OK;
 }
 
@@ -593,8 +596,8 @@ static const struct operation_step *steps(const void *job)
 static void advise(const void *job)
 {
     (void)job;
-    (void)ctl_error("this has stopped half way. No row is lost. Run the same command again, or go "
-                    "back to the data of before with: sudo " CTL_NAME " restore --undo");
+    (void)ctl_error("the operation stopped partway. No rows were lost. Run the same command again, "
+                    "or go back to the previous data with: sudo " CTL_NAME " restore --undo");
 }
 
 int change_recall(struct restore *restore)
@@ -656,10 +659,10 @@ static bool give_up_again(struct restore *restore, const struct sight *sight)
 {
     restore->operation.at = operation_index(&restore->operation, "seal");
     (void)printf(
-        "%sThis also gives up all that was committed since the earlier run broke off. Those rows "
-        "stay in the directory that is put aside\n",
-        sight->is_stopped ? "" : "Warning: the primary runs with the data of before. ");
-    return sight->is_stopped || restore->force || prompt_confirm("Go on?");
+        "%sThis also discards everything committed since the earlier run was interrupted. Those "
+        "rows remain in the directory that is moved aside\n",
+        sight->is_stopped ? "" : "Warning: the primary is running with the previous data. ");
+    return sight->is_stopped || restore->force || prompt_confirm("Continue?");
 }
 
 /* If somebody has ended the pause, the cluster has commits of which the user has not been told. */
@@ -673,7 +676,7 @@ int change_go_on(struct restore *restore)
             return CTL_FAILED;
         }
         if (!sight.is_paused) {
-            (void)printf("The earlier run cannot go on, because its pause was ended\n");
+            (void)printf("The earlier run cannot continue, because the cluster was resumed\n");
             operation->is_undoing = true;
         } else if (
             !operation->is_undoing && !sets_exists(restore->data, restore->facts.out) &&

@@ -64,7 +64,7 @@ static int read_number(const char *option, const char *typed, uint32_t most, uin
     if (typed != NULL &&
         (typed[strspn(typed, "0123456789")] != '\0' || value < 1 || value > most)) {
         return ctl_error(
-            "%s: give a number from 1 to %" PRIu32 ", not \"%s\"", option, most, typed);
+            "%s: specify a number from 1 to %" PRIu32 ", not \"%s\"", option, most, typed);
     }
     *number = typed == NULL ? *number : (uint32_t)value;
     return CTL_OK;
@@ -77,7 +77,7 @@ static int find_programs(struct restore *restore, uint32_t major)
     restore->recovery.programs = restore->programs;
     return this_node_find_programs(&restore->node.file.conf.postgresql, major, restore->programs)
                ? CTL_OK
-               : ctl_error("the programs of PostgreSQL %u are missing", major);
+               : ctl_error("the PostgreSQL %u binaries are missing", major);
 }
 
 static int read_node(struct restore *restore, bool recalls)
@@ -94,7 +94,7 @@ static int read_node(struct restore *restore, bool recalls)
         return ctl_fail(&err);
     }
     if (restore->node.file.conf.witness) {
-        return ctl_error("this node is a witness; run this on a node that has data");
+        return ctl_error("this node is a witness; run this command on a node that has data");
     }
     dirs_resolve(conf->data_dir, restore->data);
     if (recalls && change_recall(restore) != CTL_OK) {
@@ -105,7 +105,7 @@ static int read_node(struct restore *restore, bool recalls)
     restore->major = server_read_version(present);
     if (restore->major == 0) {
         return ctl_error(
-            "\"%s/PG_VERSION\" cannot be read: run this with sudo, on a node that has data",
+            "could not read \"%s/PG_VERSION\": run this command with sudo, on a node that has data",
             restore->data);
     }
     this_node_find_config(conf, restore->data, &restore->config);
@@ -124,7 +124,8 @@ static enum status ask_cluster(struct restore *restore, const char *name, struct
         return err->status;
     }
     if (member_find(cluster, restore->node.file.conf.name) == NULL) {
-        return ERR(err, NOT_FOUND, "%s is no member of the cluster", restore->node.file.conf.name);
+        return ERR(
+            err, NOT_FOUND, "%s is not a member of the cluster", restore->node.file.conf.name);
     }
     restore->cluster = cluster;
     return STATUS_OK;
@@ -166,8 +167,8 @@ static int find_stanza(const struct request *request, struct restore *restore)
         this_node_apply(&restore->node, find_config(restore));
         *backup = restore->node.dynamic.backup;
     } else if (request->stanza == NULL) {
-        return ctl_error("this machine has no settings of a node, so name the backups with "
-                         "--stanza, and with --repository unless pgbackrest.conf has their place");
+        return ctl_error("this machine has no node settings, so specify the backups with --stanza, "
+                         "and add --repository unless pgbackrest.conf has their location");
     }
     if (restore->cluster != NULL &&
         ctl_get(restore->ctl, "/state", &state, NULL, &unknown) == STATUS_OK) {
@@ -185,8 +186,9 @@ static int find_stanza(const struct request *request, struct restore *restore)
     backup->stanza = request->stanza != NULL ? request->stanza : backup->stanza;
     return backup->stanza != NULL || request->undo
                ? CTL_OK
-               : ctl_error("the cluster's configuration has no " BACKUP_SECTION ".stanza. If you "
-                           "have set up pgBackRest yourself, name its stanza with --stanza");
+               : ctl_error("the cluster's configuration has no " BACKUP_SECTION
+                           ".stanza. If you set up pgBackRest yourself, specify its stanza with "
+                           "--stanza");
 }
 
 /* --- A copy, or the whole cluster --- */
@@ -204,7 +206,7 @@ static int go_beside(const struct request *request, struct restore *restore, con
     if (request->cluster != NULL && !text_equal(request->cluster, restore->node.file.conf.scope)) {
         return ctl_fail(&err);
     }
-    (void)printf("The %s is made without the cluster: %s\n", work, err.text);
+    (void)printf("The %s is made without information from the cluster: %s\n", work, err.text);
     return CTL_OK;
 }
 
@@ -222,8 +224,8 @@ static int make_list(const struct request *request, struct restore *restore)
     }
     if (request->table != NULL && restore->cluster == NULL) {
         return ctl_error(
-            "--list-changes needs a node of a running cluster, because only the primary "
-            "knows the files of the table. Without one, give --to a time");
+            "--list-changes must run on a node of a running cluster, because only the primary "
+            "knows which files belong to the table. Otherwise, specify a time with --to");
     }
     restore->table = request->table;
     restore->table_database = request->database;
@@ -252,7 +254,7 @@ static int take_database(const struct request *request, struct restore *restore)
     }
     if (request->database[0] == '\0' || strlen(request->database) > DATABASE_BYTES_MAX) {
         return ctl_error(
-            "--database: give a name of 1 to %d bytes, not \"%s\"", DATABASE_BYTES_MAX,
+            "--database: specify a name of 1 to %d bytes, not \"%s\"", DATABASE_BYTES_MAX,
             request->database);
     }
     restore->recovery.database = request->database;
@@ -268,7 +270,7 @@ static int make_copy(const struct request *request, struct restore *restore)
 
     if (request->into[0] != '/' || strlen(request->into) + 64 > DIRS_PATH_SIZE) {
         return ctl_error(
-            "--into: give the absolute path of a new directory, not \"%s\"", request->into);
+            "--into: specify the absolute path of a new directory, not \"%s\"", request->into);
     }
     dirs_copy_path(dir, request->into);
     if (go_beside(request, restore, "copy") != CTL_OK ||
@@ -278,7 +280,8 @@ static int make_copy(const struct request *request, struct restore *restore)
     while (listen_open("127.0.0.1", port, 1, &sockets, &err) != STATUS_OK) {
         if (request->port != NULL || ++port == FIRST_PORT + PORT_TRIES) {
             return ctl_error(
-                "port %" PRIu32 " is not free: give another with --port", restore->recovery.port);
+                "port %" PRIu32 " is not available: specify another with --port",
+                restore->recovery.port);
         }
     }
     listen_close(&sockets);
@@ -290,7 +293,7 @@ static int make_copy(const struct request *request, struct restore *restore)
     }
     if (!request->only_check) {
         (void)printf(
-            "The copy runs, on port %" PRIu32 " of 127.0.0.1. Connect with:\n"
+            "The copy is running on port %" PRIu32 " of 127.0.0.1. Connect with:\n"
             "    sudo -u postgres psql -h '%s' -p %" PRIu32 "\n"
             "When you are done, stop it, and remove its directory:\n"
             "    sudo -u postgres %s/pg_ctl -D '%s' stop\n",
@@ -309,21 +312,21 @@ static int go_back(const struct request *request, struct restore *restore)
         return ctl_fail(&err);
     }
     if (leader == NULL) {
-        return ctl_no_leader(restore->cluster, "whose data could be replaced");
+        return ctl_no_leader(restore->cluster, "to restore");
     }
     if (text_equal(member_field(leader, "role"), "standby_leader")) {
-        return ctl_error("a standby cluster has the data of the cluster that it follows: restore "
-                         "that one, or use --into");
+        return ctl_error("a standby cluster gets its data from the cluster that it follows: "
+                         "restore that cluster, or use --into");
     }
     if (member_flag(restore->cluster, "pause")) {
-        return ctl_error("the cluster is paused, and this command would end the pause. Run "
-                         "`" CTL_NAME " resume` first");
+        return ctl_error("the cluster is paused, and this command would resume it. Run `" CTL_NAME
+                         " resume` first");
     }
     if (find_stanza(request, restore) != CTL_OK) {
         return CTL_FAILED;
     }
     if (!request->undo && !text_equal(name, restore->node.file.conf.name)) {
-        return ctl_error("run this on the node of \"%s\", which has the primary", name);
+        return ctl_error("run this command on the primary, \"%s\"", name);
     }
     restore->what = request->undo ? RESTORE_UNDO : request->to;
     return request->only_check ? operation_check(&restore->operation)
@@ -338,7 +341,7 @@ static enum status take_kept(const char *data, const char *end, bool removes, st
     const uint64_t bytes = links_used_bytes(dir);
 
     if (!text_equal(end, RESTORE_NEW) && server_may_run(dir)) {
-        return ERR(err, REFUSED, "a PostgreSQL runs in \"%s\": stop it first", dir);
+        return ERR(err, REFUSED, "PostgreSQL is running in \"%s\": stop it first", dir);
     }
     if (removes && sets_remove(data, end, err) != STATUS_OK) {
         return err->status;
@@ -368,7 +371,7 @@ static enum status each_kept(const struct restore *restore, bool removes, struct
     }
     return status != STATUS_OK || has_some
                ? status
-               : ERR(err, NOT_FOUND, "no restore has kept data on this node");
+               : ERR(err, NOT_FOUND, "this node has no data kept from a restore");
 }
 
 static enum status list_kept(struct restore *restore, struct err *err)
@@ -386,7 +389,7 @@ static enum status remove_kept(struct restore *restore, struct err *err)
 static int stay(const struct request *request, struct restore *restore)
 {
     if (member_find_leader(restore->cluster) == NULL) {
-        return ctl_no_leader(restore->cluster, "whose data could stay");
+        return ctl_no_leader(restore->cluster, "whose data would be kept");
     }
     if (serving_as_owner(restore, list_kept) != CTL_OK) {
         return CTL_FAILED;
@@ -394,29 +397,29 @@ static int stay(const struct request *request, struct restore *restore)
     if (request->only_check) {
         return CTL_OK;
     }
-    return request->force || prompt_confirm("Afterwards --undo does not work. Remove them?")
+    return request->force || prompt_confirm("You cannot use --undo afterwards. Remove these data?")
                ? serving_as_owner(restore, remove_kept)
                : CTL_FAILED;
 }
 
 /* --- A second run --- */
 
-static const char undo_of_served[] = "first finishes the restore, because its data have served: "
-                                     "the pause ends, and the replicas are cloned. "
-                                     "Only then does the undo begin, which clones them again. Each "
-                                     "commit to the restored data will be gone";
+static const char undo_of_served[] =
+    "first finishes the restore, because the restored data were already in use: the cluster is "
+    "resumed, and the replicas are cloned. The undo then starts, and clones them again. All "
+    "commits made to the restored data will be lost";
 
 static int tell_undo(const struct restore *restore)
 {
     if (text_equal(restore->what, RESTORE_UNDO)) {
-        (void)printf("An earlier undo has not ended, and --undo goes on with it\n");
+        (void)printf("An earlier undo did not finish, and --undo continues it\n");
     } else {
         (void)printf(
-            "A restore has not ended, and --undo %s\n"
+            "A restore did not finish, and --undo %s\n"
             "To finish it instead, run on this node: sudo " CTL_NAME " restore --to '%s'\n",
             change_has_served(restore)
                 ? undo_of_served
-                : "calls it off. The cluster then goes on with the data that it had",
+                : "cancels it. The cluster then continues with its previous data",
             restore->what);
     }
     return CTL_OK;
@@ -442,9 +445,10 @@ static int look_for_earlier_run(const struct request *request, struct restore *r
         return tell_undo(restore);
     }
     if (request->undo && change_has_served(restore)) {
-        (void)printf("A restore has not ended, and --undo %s\n", undo_of_served);
+        (void)printf("A restore did not finish, and --undo %s\n", undo_of_served);
         return (request->force ||
-                prompt_confirm("The undo has its own question. Finish the restore first?")) &&
+                prompt_confirm(
+                    "You will confirm the undo separately. Finish the restore first?")) &&
                        change_go_on(restore) == CTL_OK && find_cluster(restore, NULL) == CTL_OK
                    ? BEGIN_ANEW
                    : CTL_FAILED;
@@ -453,7 +457,7 @@ static int look_for_earlier_run(const struct request *request, struct restore *r
         return change_call_off(restore);
     }
     return ctl_error(
-        "an earlier run has not ended. First run on this node: sudo " CTL_NAME " restore %s%s%s",
+        "an earlier run did not finish. First run on this node: sudo " CTL_NAME " restore %s%s%s",
         was_undo ? "" : "--to '", restore->what, was_undo ? "" : "'");
 }
 
@@ -522,20 +526,19 @@ static bool fits_together(const struct request *request)
 static int check_options(const struct request *request, size_t database_count)
 {
     if (request->table != NULL && (request->since == NULL || database_count != 1)) {
-        return ctl_error(
-            "give --list-changes with one --database and --since, as in --list-changes "
-            "orders --database shop --since '6 hours ago'");
+        return ctl_error("--list-changes requires one --database and --since, as in --list-changes "
+                         "orders --database shop --since '6 hours ago'");
     }
     if (lists(request) != (request->since != NULL)) {
-        return ctl_error("give --list-drops and --since together, as in --list-drops --since "
+        return ctl_error("specify --list-drops and --since together, as in --list-drops --since "
                          "'2026-08-01 03:00'");
     }
     if (database_count > 0 && request->into == NULL && request->table == NULL) {
         return ctl_error(
-            "--database works only for a copy, with --to and --into, and for --list-changes");
+            "--database can be used only for a copy (--to with --into) or with --list-changes");
     }
     if (database_count > 1) {
-        return ctl_error("--database: give one database, or leave the option out for all");
+        return ctl_error("--database: specify one database, or omit the option for all databases");
     }
     return CTL_OK;
 }
@@ -548,31 +551,32 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
     struct options_list databases = {.count = 0};
     const struct options_spec specs[] = {
         OPTION_VALUE(
-            "to", 0, &request.to, "TIME", "as \"2026-08-01 03:00:00+02:00\", an LSN, or latest"),
+            "to", 0, &request.to, "TIME", "\"2026-08-01 03:00:00+02:00\", an LSN, or latest"),
         OPTION_VALUE(
             "into", 0, &request.into, "DIR", "start a copy there, and leave the cluster as it is"),
         OPTION_LIST(
-            "database", 0, &databases, "NAME", "the only one of the copy, or that of the TABLE"),
+            "database", 0, &databases, "NAME", "the only database to copy, or that of TABLE"),
         OPTION_VALUE(
-            "port", 0, &request.port, "PORT", "of the copy; else a free one from 15432 on"),
+            "port", 0, &request.port, "PORT", "port of the copy; default a free one from 15432"),
         OPTION_FLAG(
             "list-drops", 0, &request.list_drops,
             "show each DROP and TRUNCATE, with a value for --to"),
         OPTION_VALUE(
             "list-changes", 0, &request.table, "TABLE", "show its largest DELETEs and UPDATEs"),
         OPTION_VALUE(
-            "since", 0, &request.since, "TIME", "where a list begins; also 6h or yesterday"),
-        OPTION_VALUE("stanza", 0, &request.stanza, "NAME", "of pgBackRest, if you have set it up"),
+            "since", 0, &request.since, "TIME", "start time of a list; also 6h or yesterday"),
+        OPTION_VALUE(
+            "stanza", 0, &request.stanza, "NAME", "pgBackRest stanza, if you set it up yourself"),
         OPTION_VALUE(
             "repository", 0, &request.repository, "DIR",
-            "the backups' directory, or a name such as repo2"),
+            "the backup directory, or a name such as repo2"),
         OPTION_VALUE(
             "timeline", 0, &request.timeline, "NUMBER",
-            "follow this one, and not the one that served"),
-        OPTION_FLAG("check", 0, &request.only_check, "only say what would happen"),
+            "follow this timeline, not the one then in use"),
+        OPTION_FLAG("check", 0, &request.only_check, "only show what would happen"),
         OPTION_FLAG("undo", 0, &request.undo, "go back to the data from before the last restore"),
-        OPTION_FLAG("done", 0, &request.done, "remove the data that restores have kept"),
-        OPTION_FLAG("force", 0, &request.force, "do not ask whether this is meant"),
+        OPTION_FLAG("done", 0, &request.done, "remove the data kept by earlier restores"),
+        OPTION_FLAG("force", 0, &request.force, "do not ask for confirmation"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 

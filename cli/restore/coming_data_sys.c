@@ -25,7 +25,7 @@ static enum status give_logins(const struct restore *restore, struct err *err)
         recovery_run_secret(&restore->recovery, "template1", restore->facts.roles, err);
 
     if (status != STATUS_OK) {
-        err_add_context(err, "the daemon could not log in to these data");
+        err_add_context(err, "could not set up the daemon's logins in these data");
     }
     return status != STATUS_OK ? status : serving_stop(restore, restore->recovery.dir, err);
 }
@@ -94,7 +94,8 @@ enum status coming_recover(struct restore *restore, struct err *err)
     } else if (
         restore->recovery.use != RECOVERY_COPY && plan->line == plan->timeline &&
         !serving_archive(restore)) {
-        return ERR(err, REFUSED, "`latest` would lose commits. Mend the archiving, or give a time");
+        return ERR(
+            err, REFUSED, "`latest` would lose commits. Fix WAL archiving, or specify a time");
     }
     if (restore->recovery.use == RECOVERY_COPY) {
         return recover(&restore->recovery, err);
@@ -171,12 +172,12 @@ static enum status check_timelines(
     *timeline = coming.timeline;
     if (coming.state != CONTROL_STATE_SHUT_DOWN) {
         return ERR(
-            err, REFUSED, "the server of \"%s\" has not stopped in order", restore->recovery.dir);
+            err, REFUSED, "the server in \"%s\" did not shut down cleanly", restore->recovery.dir);
     }
     return going.timeline <= restore->recovery.plan.timeline &&
                    coming.timeline > restore->recovery.plan.highest
                ? STATUS_OK
-               : ERR(err, REFUSED, "the cluster has begun another timeline meanwhile");
+               : ERR(err, REFUSED, "the cluster started another timeline in the meantime");
 }
 
 /* The files get a new id and no marker. They keep the note that they were left to their users,

@@ -74,7 +74,7 @@ static void add_names_of_backup(struct listing *listing, const char *label)
     struct err err;
 
     if (contents_read(&listing->recovery->backup, label, &contents, &err) != STATUS_OK) {
-        (void)printf("Some databases may lack their names, because %s\n", err.text);
+        (void)printf("Some database names may be missing, because %s\n", err.text);
         return;
     }
     for (size_t i = 0; i < contents->database_count; i++) {
@@ -106,7 +106,7 @@ static const struct table_names *find_tables(
     }
     if (!database->was_asked &&
         table_names_ask(listing->restore, database->name, &database->tables, &err) != STATUS_OK) {
-        (void)printf("    The tables of this database lack their names, because %s\n", err.text);
+        (void)printf("    The table names of this database are missing, because %s\n", err.text);
     }
     database->was_asked = true;
     return database->tables.count != 0 ? &database->tables : NULL;
@@ -257,9 +257,8 @@ static void print_changes(const struct listing *listing)
     if (listing->search.replaced_wall_us > listing->recovery->target.wall_us) {
         (void)printf(
             "Warning: the table or a partition was created, truncated or rewritten at %s. WAL "
-            "names "
-            "only files, so the list may lack what was deleted or updated before then. If the "
-            "mistake is older, give --to a time\n",
+            "identifies tables only by their files, so earlier deletes and updates may be missing "
+            "from the list. If the mistake is older, specify a time with --to\n",
             recovery_print_time(listing->recovery, listing->search.replaced_wall_us, time));
     }
 }
@@ -268,8 +267,8 @@ static void print_legend(const struct listing *listing)
 {
     if (listing->row_count != 0) {
         (void)printf(
-            "A table, each partition and each index has a file; \"all\" is a DROP DATABASE. A "
-            "rewrite, as by VACUUM FULL, REINDEX or ALTER TABLE, looks like a DROP or TRUNCATE\n");
+            "Each table, partition and index has a file; \"all\" means DROP DATABASE. A rewrite, "
+            "such as by VACUUM FULL, REINDEX or ALTER TABLE, looks like a DROP or TRUNCATE\n");
     }
     if (listing->has_locks) {
         (void)printf(
@@ -277,11 +276,11 @@ static void print_legend(const struct listing *listing)
             "PARTITION do. " DETACHED "\n");
     }
     if (listing->has_table_names) {
-        (void)printf("Below a commit are the tables that it has locked, by their present names. "
-                     "What is \"gone\" was dropped, then or later\n");
+        (void)printf("The tables that a commit locked are listed below it, by their current names. "
+                     "\"gone\" means dropped, then or later\n");
     }
     (void)printf(
-        "For a copy from just before a commit, give its last column to `" CTL_NAME
+        "To get a copy from just before a commit, pass the value in its last column to `" CTL_NAME
         " restore --to LSN --database NAME --into DIR`%s\n",
         listing->recovery->plan.is_named ? ", with the same --timeline" : "");
 }
@@ -356,8 +355,8 @@ static void tell_hole(struct listing *listing, uint64_t lsn)
 
     prefetch_name(&listing->prefetch, lsn, name);
     (void)printf(
-        "Warning: the segment %s is missing or damaged. No restore reaches the time from there to "
-        "the next backup\n",
+        "Warning: segment %s is missing or damaged. You cannot restore to a time between that "
+        "segment and the next backup\n",
         name);
     listing->has_holes = true;
 }
@@ -382,12 +381,11 @@ static enum status read_span(struct listing *listing, struct err *err)
             return status;
         }
         if (ferror(stdout)) {
-            return ERR(
-                err, IO, "the list is not complete, because its output was closed or is full");
+            return ERR(err, IO, "the list is incomplete, because the output was closed or is full");
         }
         if (await_is_late(&listing->progress)) {
             (void)fprintf(
-                stderr, "%" PRIu64 " of %" PRIu64 " segments are read\n",
+                stderr, "Read %" PRIu64 " of %" PRIu64 " segments\n",
                 (lsn - begin_lsn) / segment_bytes + 1, (end_lsn - begin_lsn) / segment_bytes);
         }
     }
@@ -426,20 +424,20 @@ static enum status read_spans(struct listing *listing, struct err *err)
     if (listing->has_holes) {
         return ERR(
             err, NOT_FOUND,
-            "the list may lack commits, because the archive has a gap; `" CTL_NAME
-            " backup verify` names all damage");
+            "commits may be missing from the list, because the archive has a gap; `" CTL_NAME
+            " backup verify` reports all damage");
     }
     if (transactions.has_lost && transactions.table != NULL) {
         return ERR(
             err, FULL,
-            "the list may lack commits, because it could not follow each open transaction; try a "
-            "later --since");
+            "commits may be missing from the list, because not all open transactions could be "
+            "tracked; try a later --since");
     }
     if (listing->wal_waits) {
         return ERR(
             err, NOT_FOUND,
-            "the list lacks the newest commits, because their WAL still waits for the archive; "
-            "`" CTL_NAME " list` says why");
+            "the newest commits are missing from the list, because their WAL is not archived yet; "
+            "`" CTL_NAME " list` shows why");
     }
     return STATUS_OK;
 }
@@ -455,7 +453,7 @@ static enum status read_without_node(
     if (!this_node_find_programs(
             &restore->node.file.conf.postgresql, recovery->plan.major, restore->programs)) {
         return ERR(
-            err, NOT_FOUND, "the programs of PostgreSQL %" PRIu32 " are missing",
+            err, NOT_FOUND, "the PostgreSQL %" PRIu32 " binaries are missing",
             recovery->plan.major);
     }
     if (pages_make_scratch(recovery->dir, err) != STATUS_OK) {

@@ -23,7 +23,7 @@
 static enum status refuse_inside(const struct link *link, void *parent, struct err *err)
 {
     return dirs_lies_in(parent, link->target)
-               ? ERR(err, INVALID, "--into must not lie in \"%s\", which the cluster uses",
+               ? ERR(err, INVALID, "--into must not be inside \"%s\", which the cluster uses",
                      link->target)
                : STATUS_OK;
 }
@@ -42,7 +42,8 @@ static enum status check_into(const struct restore *restore, struct err *err)
     }
     if (stat(place, &info) != 0 || !S_ISDIR(info.st_mode)) {
         return ERR(
-            err, INVALID, "--into: \"%s\" is no directory that PostgreSQL's user can reach", place);
+            err, INVALID, "--into: \"%s\" is not a directory that the PostgreSQL user can access",
+            place);
     }
     if (restore->recovery.live != NULL &&
         (refuse_inside(&data, place, err) != STATUS_OK ||
@@ -52,13 +53,13 @@ static enum status check_into(const struct restore *restore, struct err *err)
     if (access(place, W_OK) != 0 || (file_exists(dir) && info.st_uid != geteuid())) {
         return ERR(
             err, INVALID,
-            "--into: PostgreSQL's user must own \"%s\". Make it with: sudo install -d -m 700 -o "
-            "postgres %s",
+            "--into: the PostgreSQL user must own \"%s\". Create it with: sudo install -d -m 700 "
+            "-o postgres %s",
             dir, dir);
     }
     return place_is_empty(dir)
                ? STATUS_OK
-               : ERR(err, INVALID, "--into: \"%s\" is not empty; give a new directory", dir);
+               : ERR(err, INVALID, "--into: \"%s\" is not empty; specify a new directory", dir);
 }
 
 static enum status check_room(const struct restore *restore, uint64_t bytes, struct err *err)
@@ -78,7 +79,7 @@ static enum status name_out(struct restore *restore, const char *kind, struct er
         facts->out, sizeof facts->out, "%s%" PRIu32, kind, restore->recovery.plan.timeline);
     return sets_exists(data, facts->out)
                ? ERR(err, INVALID,
-                     "\"%s%s\" is in the way: move it, or remove it with `" CTL_NAME
+                     "\"%s%s\" already exists: move it, or remove it with `" CTL_NAME
                      " restore --done`",
                      data, facts->out)
                : fit_check_renames(data, err);
@@ -87,9 +88,9 @@ static enum status name_out(struct restore *restore, const char *kind, struct er
 static enum status tell_cluster(const struct restore *restore, struct err *err)
 {
     (void)printf(
-        "The present data stay in \"%s%s\". The cluster keeps its members and settings\n"
-        "Unlogged tables become empty. The replicas are copied anew, and until the first one is "
-        "done no node can take over\n",
+        "The current data are kept in \"%s%s\". The cluster keeps its members and settings\n"
+        "Unlogged tables are emptied. The replicas are rebuilt, and no failover is possible until "
+        "the first one is ready\n",
         restore->data, restore->facts.out);
     return serving_tell_slots(restore, err);
 }
@@ -133,18 +134,17 @@ static enum status plan_recovery(struct restore *restore, struct err *err)
         return err->status;
     }
     if (recovery->use == RECOVERY_COPY) {
-        (void)printf("The copy lacks all later commits. The cluster stays as it is\n");
+        (void)printf("The copy contains no later commits. The cluster is not changed\n");
         return STATUS_OK;
     }
     text_copy_cut(restore->facts.in, sizeof restore->facts.in, RESTORE_NEW);
     if (name_out(restore, RESTORE_BEFORE, err) != STATUS_OK) {
         return err->status;
     }
-    (void)printf(
-        "Each commit after that time will be gone, in all databases, and so will those that are "
-        "made while the restore runs. Roles, passwords and sequences go back too\n"
-        "All replication slots will be gone. The daemon creates those of the members and of the "
-        "key `slots` anew\n");
+    (void)printf("All commits after that time will be lost, in all databases, including those made "
+                 "while the restore runs. Roles, passwords and sequences are reverted too\n"
+                 "All replication slots will be lost. The daemon recreates the members' slots and "
+                 "those in the setting `slots`\n");
     return tell_cluster(restore, err);
 }
 
@@ -185,7 +185,7 @@ static enum status check_is_last(const struct restore *restore, struct err *err)
     uint32_t kept;
 
     if (timelines_read(data, restore->recovery.plan.timeline, &history, err) != STATUS_OK) {
-        err_add_context(err, "this node does not follow the primary yet");
+        err_add_context(err, "this node is not following the primary yet");
         return err->status;
     }
     kept = line_last_kept(history, node, sizeof node);
@@ -193,9 +193,10 @@ static enum status check_is_last(const struct restore *restore, struct err *err)
     return kept <= restore->recovery.plan.line
                ? STATUS_OK
                : ERR(err, REFUSED,
-                     "the data here are from before an older restore. The last one ran on the "
-                     "node of \"%s\", so run --undo there first. If its \"" RESTORE_BEFORE
-                     "%" PRIu32 "\" is gone, only `restore --to` leads back",
+                     "the data kept on this node are from before an older restore. The last "
+                     "restore ran on node \"%s\", so run --undo there first. If its "
+                     "\"" RESTORE_BEFORE "%" PRIu32
+                     "\" no longer exists, you can go back only with `restore --to`",
                      node, kept);
 }
 
@@ -217,9 +218,9 @@ enum status plan_undo(struct restore *restore, struct err *err)
     if (restore->recovery.plan.line == 0) {
         return ERR(
             err, NOT_FOUND,
-            "this node has no data from before a restore. Run this on the node on which the "
-            "restore ran. After --done, only `restore --to` with the time of the restore leads "
-            "back");
+            "this node has no data from before a restore. Run this command on the node where the "
+            "restore ran. After --done, you can go back only with `restore --to` and the time of "
+            "the restore");
     }
     (void)snprintf(
         facts->in, sizeof facts->in, RESTORE_BEFORE "%" PRIu32, restore->recovery.plan.line);
@@ -229,18 +230,18 @@ enum status plan_undo(struct restore *restore, struct err *err)
         server_read_control(restore->programs, dir, &kept, err) != STATUS_OK ||
         server_read_control(restore->programs, data, &present, err) != STATUS_OK ||
         kept.system_identifier != present.system_identifier) {
-        return ERR(err, INVALID, "\"%s\" has no whole database of this cluster", dir);
+        return ERR(err, INVALID, "\"%s\" is not a complete data directory of this cluster", dir);
     }
     if (server_may_run(dir)) {
-        return ERR(err, INVALID, "a PostgreSQL runs in \"%s\": stop it first", dir);
+        return ERR(err, INVALID, "PostgreSQL is running in \"%s\": stop it first", dir);
     }
     if (plan_undo_timeline(restore, err) != STATUS_OK || check_is_last(restore, err) != STATUS_OK) {
         return err->status;
     }
     (void)printf(
-        "It takes \"%s\", whose server stopped at %s\n"
-        "Each commit since that restore will be gone, and the replication slots will be those of "
-        "before it\n",
+        "The undo uses \"%s\", whose server stopped at %s\n"
+        "All commits since that restore will be lost, and the replication slots revert to their "
+        "state before it\n",
         dir, recovery_print_time(&restore->recovery, (uint64_t)info.st_mtime * 1000000, time));
     return tell_cluster(restore, err);
 }

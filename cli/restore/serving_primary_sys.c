@@ -173,14 +173,14 @@ enum status serving_tell_slots(const struct restore *restore, struct err *err)
 
     if (status == STATUS_OK && query_value(query, 0, 0) != NULL) {
         (void)printf(
-            "The readers of these logical slots have changes that the cluster will not have, so "
-            "load them anew: %s\n",
+            "The consumers of these logical slots received changes that the cluster will no longer "
+            "have, so resynchronize them: %s\n",
             query_value(query, 0, 0));
     }
     if (status == STATUS_OK && query_value(query, 0, 1) != NULL) {
         (void)printf(
-            "The publishers of these subscriptions do not send the lost changes again, so copy "
-            "their tables anew: %s\n",
+            "The publishers of these subscriptions do not resend the lost changes, so copy their "
+            "tables again: %s\n",
             query_value(query, 0, 1));
     }
     query_close(query);
@@ -228,7 +228,8 @@ void serving_await_backlog(const struct restore *restore)
             (void)fflush(stdout);
         }
         if (!bear_with(&await, !text_equal(note, before))) {
-            (void)printf("That makes no progress, so the restore goes on without it\n");
+            (void)printf(
+                "Archiving is not making progress, so the restore continues without that WAL\n");
             return;
         }
         text_copy_cut(before, sizeof before, note);
@@ -315,9 +316,9 @@ static enum status await_archive(
         if (count == 0) {
             return STATUS_OK;
         }
-        await_tell(&await, "The archive still lacks %" PRIu64 " files of WAL", count);
+        await_tell(&await, "%" PRIu64 " WAL files are not archived yet", count);
         if (!bear_with(&await, count < waiting)) {
-            return ERR(err, TIMEOUT, "its archiver makes no progress; PostgreSQL's log says why");
+            return ERR(err, TIMEOUT, "the archiver is not making progress; see the PostgreSQL log");
         }
         waiting = count;
     }
@@ -337,7 +338,7 @@ bool serving_archive(struct restore *restore)
                   await_archive(restore, query, &err) == STATUS_OK;
     }
     if (!is_done && restore->recovery.live != NULL) {
-        (void)printf("The archive may lack the newest WAL of the cluster: %s\n", err.text);
+        (void)printf("The cluster's newest WAL may be missing from the archive: %s\n", err.text);
     }
     query_close(query);
     return is_done;
@@ -395,8 +396,8 @@ enum status serving_leave(struct restore *restore, struct err *err)
         timeline != restore->recovery.plan.timeline) {
         return ERR(
             err, REFUSED,
-            "the primary has stopped or changed meanwhile. Look at `" CTL_NAME
-            " list`, and run the command again on the node of the primary");
+            "the primary stopped or changed in the meantime. Check `" CTL_NAME
+            " list`, and run the command again on the primary");
     }
     /* It makes the stop short. If it fails, the stop takes longer. */
     (void)!ask(restore, "CHECKPOINT", &query, &ignored);

@@ -175,7 +175,7 @@ void table_names_print(
     if (locked.gone_count > 1) {
         (void)printf(" and %zu more", locked.gone_count - 1);
     }
-    (void)printf("%s\n", ended->lacks_relations ? "; it has locked more than can be listed" : "");
+    (void)printf("%s\n", ended->lacks_relations ? "; it locked more than can be listed" : "");
 }
 
 static const struct table_name *find_by_file(const struct table_names *names, uint32_t file)
@@ -265,7 +265,8 @@ static enum status refuse_unknown(
         err, NOT_FOUND,
         "--list-changes: the database \"%s\" has no table \"%s\". %s%s. For a table that was "
         "dropped, use --list-drops",
-        database, typed, near.length != 0 ? "Similar names are: " : "Give its present name", bytes);
+        database, typed, near.length != 0 ? "Similar names are: " : "Specify its current name",
+        bytes);
 }
 
 static enum status choose(
@@ -290,13 +291,14 @@ static enum status choose(
     }
     if (count > 1) {
         return ERR(
-            err, INVALID, "--list-changes: several schemas have a table \"%s\"; give one of: %s",
+            err, INVALID, "--list-changes: several schemas have a table \"%s\"; specify one of: %s",
             typed, bytes);
     }
     if (is_true(query, found, IS_UNLOGGED)) {
         return ERR(
             err, INVALID,
-            "--list-changes: the table %s is unlogged, so neither WAL nor a backup has its rows",
+            "--list-changes: table %s is unlogged, so its rows are in neither the WAL nor the "
+            "backups",
             bytes);
     }
     *oid = number_at(query, found, OID);
@@ -319,10 +321,10 @@ static enum status find_oid(
         &sql, ") AS typed WHERE " IS_TABLE " AND relpersistence <> 't' AND c.oid >= 16384"
               " ORDER BY 2");
     if (text_overflowed(&sql)) {
-        return ERR(err, INVALID, "--list-changes: that is too long for the name of a table");
+        return ERR(err, INVALID, "--list-changes: the table name is too long");
     }
     if (query_run(query, bytes, err) != STATUS_OK) {
-        err_add_context(err, "--list-changes: could not look up \"%s\" as a name in SQL", typed);
+        err_add_context(err, "--list-changes: could not look up \"%s\" as an SQL name", typed);
         return err->status;
     }
     return choose(query, database, typed, oid, err);
@@ -397,7 +399,7 @@ enum status table_names_find_table(
     *table = (struct table){.database = 0};
     if (status != STATUS_OK) {
         err_add_context(
-            err, "--list-changes must look the table up in the database \"%s\" of the primary",
+            err, "--list-changes must look up the table in database \"%s\" on the primary",
             database);
     }
     status = status != STATUS_OK ? status : find_oid(query, database, typed, &oid, err);
