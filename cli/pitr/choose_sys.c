@@ -220,7 +220,9 @@ static enum status make_plan(struct choice *choice, struct backups_plan *found, 
         if (target.kind == BACKUPS_TO_LATEST) {
             return err->status; /* A gap would look like the end. */
         }
-        (void)printf("The archive cannot be listed, so only replay finds a gap: %s\n", err->text);
+        (void)printf(
+            "Could not list the archive, so a gap would be detected only during replay: %s\n",
+            err->text);
         *found = backups_plan(&choice->source, &target);
     }
     *err = choice->history_failure;
@@ -265,19 +267,21 @@ static void tell_line(const struct backups_plan *found)
     if (found->highest > found->present) {
         (void)printf(
             "The archive also has timeline %" PRIu32
-            ", which seems to be that of another server. Only --timeline follows it\n",
+            ", which appears to belong to another server. It is followed only if you specify it "
+            "with --timeline\n",
             found->highest);
     }
     if (found->abandoned != 0) {
         (void)printf(
-            "A restore has abandoned timeline %" PRIu32 " since then. This one follows it, "
-            "and gives the data that the cluster served at that time\n",
+            "A later restore abandoned timeline %" PRIu32
+            ". This restore follows that timeline, to recover the data that the cluster served at "
+            "that time\n",
             found->abandoned);
     }
     if (found->twin != 0) {
         (void)printf(
-            "Another server has put its own timeline %" PRIu32
-            " into the archive, so this restore ends before it\n",
+            "Another server archived its own timeline %" PRIu32
+            ", so this restore stops before that timeline\n",
             found->twin);
     }
 }
@@ -289,8 +293,8 @@ static void take_pages(struct recovery_plan *plan, const struct backups_plan *fo
     plan->pages = avoids ? RECOVERY_PAGES_AVOIDED : RECOVERY_PAGES_DAMAGED;
     (void)printf(
         "The backup %s has damaged pages, %s\n", found->bad_pages->label,
-        avoids ? "so the restore takes it only if an older sound backup fails"
-               : "and no sound backup reaches that point");
+        avoids ? "so the restore uses it only if an older, undamaged backup fails"
+               : "and no undamaged backup reaches that point");
 }
 
 static void take_backup(const struct choice *choice, const struct backups_plan *found)
@@ -305,7 +309,7 @@ static void take_backup(const struct choice *choice, const struct backups_plan *
         if (later->is_broken && (recovery->target.kind != BACKUPS_TO_TIME ||
                                  backups_first_wall_ms(later) <= recovery->target.wall_ms)) {
             (void)printf(
-                "The backup %s is damaged, so an older one takes its place\n", later->label);
+                "The backup %s is damaged, so an older one is used instead\n", later->label);
         }
     }
     take_way(choice, found);
@@ -316,8 +320,8 @@ static void take_backup(const struct choice *choice, const struct backups_plan *
         plan->bytes = u64_max(plan->bytes, found->bad_pages->bytes);
     }
     (void)printf(
-        "It takes the backup %s of %" PRIu64 " MB, which ended at %s, and follows timeline %" PRIu32
-        "\n",
+        "The restore uses backup %s (%" PRIu64
+        " MB), which finished at %s, and follows timeline %" PRIu32 "\n",
         backup->label, backup->bytes / MB,
         recovery_print_time(recovery, backup->stop_wall_ms * 1000, time), plan->line);
 }
@@ -335,11 +339,12 @@ static enum status refuse_gap(
     } else {
         (void)ERR(
             err, NOT_FOUND,
-            "the last WAL before it arrived at %s. Choose an earlier time, or repair the archive",
+            "the last WAL before the gap arrived at %s. Choose an earlier time, or repair the "
+            "archive",
             recovery_print_time(choice->recovery, reach->arrived_wall_ms * 1000, time));
     }
     wal_segment_print(reach->end.timeline, reach->end.lsn, shape, segment);
-    err_add_context(err, "a gap begins with the segment %s", segment);
+    err_add_context(err, "the archive has a gap that starts at segment %s", segment);
     return err->status;
 }
 
@@ -355,29 +360,29 @@ static enum status take_verdict(
     case BACKUPS_BRANCHES:
         return ERR(
             err, REFUSED,
-            "the timelines of the archive branch, and no primary tells whether %" PRIu32
-            " or %" PRIu32 " is the cluster's. Choose one with --timeline%s",
+            "the timelines in the archive branch, and no primary is available to report whether "
+            "the cluster's timeline is %" PRIu32 " or %" PRIu32 ". Choose one with --timeline%s",
             found->present, found->highest,
             choice->recovery->is_test ? ", or take a new backup in this repository"
-                                      : ", or give a time with --to");
+                                      : ", or specify a time with --to");
     case BACKUPS_NO_HISTORY:
         return ERR(
             err, NOT_FOUND,
             "neither this machine nor the archive has the history of timeline %" PRIu32
-            ", and the stanza \"%s\" has no backup of that timeline that leads to that point; "
-            "`" CTL_NAME " backup list` shows what it has",
+            ", and stanza \"%s\" has no backup on that timeline that can be recovered to that "
+            "point; see `" CTL_NAME " backup list`",
             found->timeline, choice->recovery->backup.stanza);
     case BACKUPS_NO_BACKUP:
         return ERR(
             err, NOT_FOUND,
-            "the stanza \"%s\" has no backup from which timeline %" PRIu32
-            " of this database can be recovered to that point; `" CTL_NAME
-            " backup list` shows what it has",
+            "stanza \"%s\" has no backup from which timeline %" PRIu32
+            " of this database can be recovered to that point; see `" CTL_NAME " backup list`",
             choice->recovery->backup.stanza, found->timeline);
     case BACKUPS_TOO_EARLY:
         return ERR(
             err, NOT_FOUND,
-            "the backups do not reach back to that time. The earliest time that they reach is %s",
+            "the backups do not go back to that time. The earliest time that you can restore to is "
+            "%s",
             recovery_print_time(
                 choice->recovery, backups_first_wall_ms(found->backup) * 1000, time));
     case BACKUPS_GAP:
@@ -410,7 +415,7 @@ static enum status take_stanza(struct choice *choice, struct err *err)
     if (!choice->backups.has_stanza) {
         return ERR(
             err, NOT_FOUND,
-            "the repository of pgBackRest has no stanza \"%s\": check the name, and that the "
+            "the pgBackRest repository has no stanza \"%s\": check the name, and that the "
             "repository is mounted",
             choice->recovery->backup.stanza);
     }
@@ -448,10 +453,9 @@ static enum status doubt_verification(struct choice *choice, struct err *err)
     const bool has_primary = choice->recovery->plan.has_primary;
 
     (void)printf(
-        "Warning: the last verification has found damage in%s. %s\n",
-        choice->backups.verified.words,
+        "Warning: the last verification found damage in%s. %s\n", choice->backups.verified.words,
         has_primary ? "After a repair, run `" CTL_NAME " backup verify` again"
-                    : "The restore tries these too, and needs them repaired");
+                    : "The restore may use these too, and can do so only if they were repaired");
     if (has_primary) {
         return err->status;
     }
@@ -507,8 +511,8 @@ enum status recovery_fall_back(struct recovery *recovery, struct err *err)
         return err->status;
     }
     (void)printf(
-        "The sound backup fails: %s\nWarning: the restore goes on with the backup that has damaged "
-        "pages\n",
+        "The undamaged backup failed: %s\n"
+        "Warning: the restore continues with the backup that has damaged pages\n",
         err->text);
     plan->pages = RECOVERY_PAGES_DAMAGED;
     plan->label[0] = '\0';
@@ -562,15 +566,14 @@ static void tell_survey(const struct recovery *recovery, const struct backups_pl
 
     if (first->verdict == BACKUPS_TOO_EARLY) {
         (void)printf(
-            "The backups of timeline %" PRIu32
-            " reach back only to %s, so the search begins there\n",
+            "The backups of timeline %" PRIu32 " go back only to %s, so the search starts there\n",
             first->timeline,
             recovery_print_time(recovery, recovery->plan.first_wall_ms * 1000, time));
     }
     if (left.timeline != first->timeline) {
         (void)printf(
-            "A restore has abandoned a timeline since then. For its commits add --timeline %" PRIu32
-            "\n",
+            "A restore abandoned a timeline after that time. To list its commits, add --timeline "
+            "%" PRIu32 "\n",
             left.timeline);
     }
 }

@@ -42,7 +42,7 @@ static enum status listen_in(struct feed *feed, const char *spool, struct err *e
     if (feed->listener == -1 ||
         bind(feed->listener, (const struct sockaddr *)&address, sizeof address) != 0 ||
         listen(feed->listener, 1) != 0) {
-        status = ERR(err, IO, "could not make a socket in \"%s\": %s", spool, strerror(errno));
+        status = ERR(err, IO, "could not create a socket in \"%s\": %s", spool, strerror(errno));
         close_socket(&feed->listener);
     }
     (void)close(dir);
@@ -76,7 +76,7 @@ void feed_begin(struct feed *feed, const struct recovery *recovery)
 
     *feed = (struct feed){.listener = -1, .client = -1};
     if (recovery->plan.label[0] != '\0' && open_spool(feed, recovery, &err) != STATUS_OK) {
-        (void)printf("The replay fetches its WAL file by file: %s\n", err.text);
+        (void)printf("Replay fetches WAL one file at a time: %s\n", err.text);
     }
 }
 

@@ -76,8 +76,8 @@ static void tell_progress(void *argument)
         await_tell(&call->progress, "Fetching the control file and the shared catalogs");
     } else if (await_is_late(&call->progress)) {
         (void)printf(
-            "%" PRIu64 " of %" PRIu64 " MB are restored\n",
-            links_used_bytes(call->recovery->dir) / MB, call->recovery->plan.bytes / MB);
+            "Restored %" PRIu64 " of %" PRIu64 " MB\n", links_used_bytes(call->recovery->dir) / MB,
+            call->recovery->plan.bytes / MB);
     }
 }
 
@@ -87,7 +87,7 @@ static enum status judge(const struct call *call, int code, struct err *err)
         return STATUS_OK;
     }
     if (code == BACKUPS_EXIT_NOT_ARCHIVED) {
-        return ERR(err, NOT_FOUND, "the archive lacks a file. %s", call->errors.data);
+        return ERR(err, NOT_FOUND, "a file is missing from the archive. %s", call->errors.data);
     }
     (void)fprintf(stderr, "%s%s", call->output.data, call->errors.data);
     switch (code) {
@@ -98,9 +98,9 @@ static enum status judge(const struct call *call, int code, struct err *err)
     case BACKUPS_EXIT_BAD_READ:
     case BACKUPS_EXIT_FILE_MISSING:
     case BACKUPS_EXIT_BAD_CIPHER:
-        return ERR(err, CORRUPT, "a file of the repository is missing or damaged");
+        return ERR(err, CORRUPT, "a file in the repository is missing or damaged");
     default:
-        return ERR(err, IO, "pgBackRest has failed or was interrupted");
+        return ERR(err, IO, "pgBackRest failed or was interrupted");
     }
 }
 
@@ -121,7 +121,7 @@ static enum status run_call(struct call *call, bool is_long, struct err *err)
     ASSERT(argv != NULL);
     if (call->words.overflow) {
         free(argv);
-        return ERR(err, INVALID, "the paths are too long for a command of pgBackRest");
+        return ERR(err, INVALID, "the paths are too long for a pgBackRest command");
     }
     backups_call_list(&call->words, argv);
     argv[last + call->option_count] = argv[last];
@@ -154,7 +154,7 @@ enum status fetch_wal(
     struct err why;
 
     if (mkdtemp(dir) == NULL) {
-        return ERR(err, IO, "could not make a directory in /tmp: %s", strerror(errno));
+        return ERR(err, IO, "could not create a directory in /tmp: %s", strerror(errno));
     }
     path_print(path, sizeof path, "%s/wal", dir);
     status = fetch_wal_to(recovery, data, name, path, err);
@@ -194,7 +194,8 @@ enum status fetch_find_tablespaces(
         return err->status;
     }
     if (contents->tablespace_count > FETCH_TABLESPACES_MAX) {
-        return ERR(err, INVALID, "a restore takes at most %d tablespaces", FETCH_TABLESPACES_MAX);
+        return ERR(
+            err, INVALID, "a restore supports at most %d tablespaces", FETCH_TABLESPACES_MAX);
     }
     for (size_t i = 0; i < contents->tablespace_count; i++) {
         struct fetch_tablespace *item = &tablespaces->items[tablespaces->count++];
@@ -279,8 +280,8 @@ static uint32_t include_smallest(const struct contents *contents)
         return 0;
     }
     (void)printf(
-        "pgBackRest before 2.%d cannot leave out all databases, so it also fetches the smallest "
-        "one, of %" PRIu64 " MB\n",
+        "pgBackRest before 2.%d cannot exclude all databases, so it also fetches the smallest one "
+        "(%" PRIu64 " MB)\n",
         BACKUPS_VERSION_EXCLUDES, smallest->bytes / MB);
     return smallest->oid;
 }

@@ -18,7 +18,7 @@
 #define MB          UINT64_C(1000000)
 #define SPARE_BYTES (400 * MB) /* For the WAL of the recovery, and of the primary meanwhile. */
 
-#define OTHER_WAY "Without that, --into still works, and so does `setup --from-backup`"
+#define OTHER_WAY "Otherwise, you can still use --into or `setup --from-backup`"
 
 /* --- Renames --- */
 
@@ -50,8 +50,8 @@ static enum status check_dir(const char *dir, struct err *err)
     return access(parent, W_OK) == 0
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "a restore needs a directory beside \"%s\": let PostgreSQL's user write to "
-                     "\"%s\" if that holds nothing else, or use --into",
+                     "a restore needs a directory next to \"%s\": allow the PostgreSQL user to "
+                     "write to \"%s\" if it contains nothing else, or use --into",
                      dir, parent);
 }
 
@@ -72,8 +72,8 @@ static enum status check_link(const struct link *link, void *data, struct err *e
         dirs_lies_in(link->target, data)) {
         return ERR(
             err, INVALID,
-            "the link \"%s\" must lead, by an absolute path and without a further link, to a "
-            "directory outside of the data directory. " OTHER_WAY,
+            "the link \"%s\" must point to a directory outside the data directory, with an "
+            "absolute path and no further links. " OTHER_WAY,
             link->path);
     }
     if (dirs_each(link->target, count_versions, &versions, err) != STATUS_OK) {
@@ -81,7 +81,7 @@ static enum status check_link(const struct link *link, void *data, struct err *e
     }
     return versions > 1 ? ERR(err, INVALID,
                               "a restore renames the tablespace \"%s\", which also has files of "
-                              "another version of PostgreSQL: remove those first, for example with "
+                              "another PostgreSQL version: remove those first, for example with "
                               "`upgrade --done`. " OTHER_WAY,
                               link->target)
                         : check_dir(link->target, err);
@@ -98,8 +98,8 @@ enum status fit_check_renames(const char *data, struct err *err)
     if (lstat(wal, &info) == 0 && S_ISDIR(info.st_mode) && is_mount_point(wal, data)) {
         return ERR(
             err, INVALID,
-            "a volume is mounted at \"%s\", and would move away with the present data: mount it "
-            "elsewhere, and link to a subdirectory of it. " OTHER_WAY,
+            "a volume is mounted at \"%s\", and would be moved aside with the current data: mount "
+            "it elsewhere, and link to a subdirectory of it. " OTHER_WAY,
             wal);
     }
     return check_dir(data, err) == STATUS_OK ? links_each(data, check_link, dir, err) : err->status;
@@ -115,8 +115,8 @@ enum status fit_check_room_at(const char *path, uint64_t bytes, struct err *err)
     return free_bytes >= needed
                ? STATUS_OK
                : ERR(err, FULL,
-                     "the volume of \"%s\" has %" PRIu64 " MB free, and the restore needs %" PRIu64
-                     " MB there. Make room, for example with `" CTL_NAME
+                     "the volume of \"%s\" has %" PRIu64 " MB free, but the restore needs %" PRIu64
+                     " MB there. Free up disk space, for example with `" CTL_NAME
                      " restore --done` after an earlier restore, or use --into on another volume",
                      path, free_bytes / MB, needed / MB);
 }

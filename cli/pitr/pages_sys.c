@@ -26,7 +26,7 @@ enum status pages_make_scratch(char dir[DIRS_PATH_SIZE], struct err *err)
             return STATUS_OK;
         }
     }
-    return ERR(err, IO, "could not make a directory in /var/tmp or /tmp: %s", strerror(errno));
+    return ERR(err, IO, "could not create a directory in /var/tmp or /tmp: %s", strerror(errno));
 }
 
 enum status pages_begin(struct prefetch *prefetch, const struct recovery *recovery, struct err *err)
@@ -104,7 +104,7 @@ enum status pages_read(
     is_whole = read_file(file, prefetch->shape, lsn, reader, owner);
     (void)fclose(file);
     if (!is_whole) {
-        return ERR(err, CORRUPT, "the segment %s of the archive cannot be read to its end", name);
+        return ERR(err, CORRUPT, "could not read archived segment %s to its end", name);
     }
     return STATUS_OK;
 }

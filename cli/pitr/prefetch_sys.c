@@ -104,7 +104,8 @@ static int fetch_batch(const struct prefetch *prefetch, const struct prefetch_ba
     }
     if (!prefetch->has_warned) {
         (void)fprintf(
-            stderr, "Some WAL is fetched file by file, because a batch has failed: %s\n", err.text);
+            stderr, "Some WAL is fetched one file at a time, because a batch failed: %s\n",
+            err.text);
     }
     return EXIT_FAILURE;
 }

@@ -269,12 +269,13 @@ static void warn_of_copies(const struct recovery *recovery, uint64_t begun_wall_
     if (consistent_us == 0 ||
         !server_list_new_databases(
             recovery->dir, begun_wall_ms, consistent_us / 1000 - TICK_MS, &oids)) {
-        (void)printf("Warning: it is not known whether a database was copied during the backup\n");
+        (void)printf(
+            "Warning: could not determine whether a database was copied during the backup\n");
     } else if (bytes[0] != '\0') {
         (void)printf(
-            "Warning: a database was created or moved during the backup %s, so check its rows "
-            "(OID%s in pg_database). They are right if it was created with the strategy wal_log, "
-            "the default since PostgreSQL 15, or from a template that nobody changed. If they are "
+            "Warning: a database was created or moved during backup %s, so check its rows (OID%s "
+            "in pg_database). They are correct if it was created with the strategy wal_log, the "
+            "default since PostgreSQL 15, or from a template that was not modified. If they are "
             "wrong, restore to a time before the end of this backup, or after the next one\n",
             recovery->plan.label, bytes);
     }
@@ -293,10 +294,10 @@ static enum status explain_end(const struct recovery *recovery, struct err *err)
         return ERR(err, TIMEOUT, "%.*s", (int)text_line_length(outage), outage);
     }
     if (has_logged(recovery, RETRY_HELD)) {
-        return ERR(err, REFUSED, "a segment of the archive is damaged, or creates a tablespace");
+        return ERR(err, REFUSED, "an archived segment is damaged, or creates a tablespace");
     }
     if (subset_has_broken_replay(recovery, read_log(recovery, 200))) {
-        return ERR(err, IO, "the recovery of one database has failed");
+        return ERR(err, IO, "the recovery of a single database failed");
     }
     if (!has_logged(recovery, LOG_TOO_SHORT) ||
         (recovery->plan.closing_lsn == 0 &&
@@ -305,8 +306,8 @@ static enum status explain_end(const struct recovery *recovery, struct err *err)
     }
     return has_logged(recovery, LOG_NO_START) || has_logged(recovery, LOG_NO_END)
                ? ERR(err, CORRUPT,
-                     "the recovery has failed, because WAL of the backup is unreadable")
-               : ERR(err, IO, "the recovery has failed; the end of its log is above");
+                     "recovery failed, because WAL that the backup needs is unreadable")
+               : ERR(err, IO, "recovery failed; the end of its log is shown above");
 }
 
 static enum status await_promotion(
@@ -322,7 +323,7 @@ static enum status await_promotion(
         if (recovery->plan.label[0] != '\0' &&
             (links_free_bytes(recovery->dir) < LAST_BYTES ||
              links_free_bytes(recovery_path(recovery, "pg_wal")) < LAST_BYTES)) {
-            return ERR(err, FULL, "the recovery was ended, because its disk is nearly full");
+            return ERR(err, FULL, "recovery was stopped, because the disk is nearly full");
         }
         if (await_is_late(&await)) {
             (void)fputs(read_log(recovery, 1), stdout);
@@ -348,7 +349,7 @@ static enum status sync_copy(const struct recovery *recovery, struct err *err)
         return err->status;
     }
     if (postmaster.pid <= 0 || kill(postmaster.pid, SIGHUP) != 0) {
-        return ERR(err, IO, "the server of \"%s\" has ended after its recovery", recovery->dir);
+        return ERR(err, IO, "the server in \"%s\" exited after recovery", recovery->dir);
     }
     fd = open(recovery->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd == -1) {
@@ -489,11 +490,11 @@ static enum status fetch_a_whole_backup(struct recovery *recovery, struct err *e
             return err->status;
         }
         (void)printf(
-            "The backup %s is damaged, so the restore goes on with an older one\n",
+            "The backup %s is damaged, so the restore continues with an older one\n",
             recovery->plan.label);
         if (recovery_discard(recovery, err) != STATUS_OK ||
             recovery_plan(recovery, err) != STATUS_OK) {
-            err_add_context(err, "no older backup can take the place of the damaged one");
+            err_add_context(err, "no older backup can replace the damaged one");
             return err->status;
         }
     }
@@ -522,13 +523,14 @@ static enum status replay_to_target(struct recovery *recovery, struct err *err)
         }
         status = status != STATUS_OK ? status : recovery_replay(&to_end, err);
         if (status == STATUS_OK && find_last_commit_us(recovery) > recovery->target.wall_us) {
-            status = ERR(err, REFUSED, "the archive has just grown. Run this command again");
+            status =
+                ERR(err, REFUSED, "new WAL just arrived in the archive. Run this command again");
         }
     }
     if (status == STATUS_OK) {
         (void)printf(
-            "The last commit of the restored data is %s%s\n",
-            commit_us == 0 ? "in the backup" : "that of ",
+            "The last commit in the restored data is %s%s\n",
+            commit_us == 0 ? "in the backup" : "from ",
             commit_us == 0 ? "" : recovery_print_time(recovery, commit_us, time));
     }
     return status;
@@ -608,7 +610,7 @@ enum status recovery_run(struct recovery *recovery, struct err *err)
     struct err why;
 
     if (!place_is_empty(recovery->dir)) {
-        return ERR(err, INVALID, "\"%s\" is not empty; give a new directory", recovery->dir);
+        return ERR(err, INVALID, "\"%s\" is not empty; specify a new directory", recovery->dir);
     }
     while (make(recovery, err) != STATUS_OK) {
         /* recovery_ask() has entered the directory, and pgBackRest fails in one that is gone. */

@@ -32,8 +32,8 @@ static int give_up(const struct run *run, int code, struct err *err)
         text_print(cause, sizeof cause, "status %d", code);
     }
     (void)ERR(
-        err, TIMEOUT, RETRY_GAVE_UP "; run this command again when it is back. pgBackRest says: %s",
-        cause);
+        err, TIMEOUT,
+        RETRY_GAVE_UP "; run this command again when it is back. pgBackRest reports: %s", cause);
     return RUN_TIMED_OUT;
 }
 
@@ -43,7 +43,7 @@ int retry_run(const struct run *run, struct err *err)
     struct await await = await_begin(NULL, PATIENCE_MS, PAUSE_MS);
 
     while (backups_is_outage(code, run->errors->data)) {
-        await_tell(&await, "Waiting for the repository, which is out of reach");
+        await_tell(&await, "Waiting for the repository, which is unreachable");
         (void)fflush(stdout);
         if (!await_more(&await)) {
             return await.is_interrupted ? code : give_up(run, code, err);
@@ -100,7 +100,7 @@ void retry_print_command(
             screens ? MODE_SCREEN : MODE_PLAIN);
     } else {
         (void)printf("Warning: PostgreSQL cannot run this " CTL_NAME
-                     ", so the replay is slower, and will not wait for a repository that fails\n");
+                     ", so replay is slower, and will not wait if the repository fails\n");
     }
     text_add(&text, get);
 }
@@ -171,7 +171,7 @@ int retry_serve(int count, char *const words[])
     int code = 0;
 
     if (count < 3 || count > BACKUPS_CALL_WORDS_MAX || !text_equal(words[1], BACKUP_PROGRAM)) {
-        (void)ctl_error("only the server of `" CTL_NAME " restore` runs " RETRY_VERB);
+        (void)ctl_error("only the server started by `" CTL_NAME " restore` runs " RETRY_VERB);
         return EXIT_FATAL;
     }
     if (strtol(words[0], NULL, 10) == BACKUPS_EXIT_NOT_ARCHIVED) {

@@ -79,8 +79,8 @@ enum status scan_refuse_end(const struct recovery *recovery, uint64_t commit_us,
     return ERR(
         err, NOT_FOUND,
         "the archive does not reach that %s. It has %s%s, so either nothing was committed later, "
-        "or later WAL is missing or cannot be read. Choose that time or an earlier one. If there "
-        "were later commits, repair the archive",
+        "or later WAL is missing or unreadable. Choose that time or an earlier one. If there were "
+        "later commits, repair the archive",
         target->kind == BACKUPS_TO_TIME ? "time" : "position",
         commit_us == 0 ? "no commit after the backup, which reaches " : "commits up to ",
         recovery_print_time(
@@ -105,15 +105,16 @@ enum status scan_tablespaces(struct recovery *recovery, struct err *err)
         return err->status;
     }
     if (search.before_lsn != 0 && recovery->is_trial) {
-        (void)printf("Warning: a tablespace is newer than the backup, and the trial checks nothing "
-                     "after it. Each node needs its old path too, as an empty directory\n");
+        (void)printf("Warning: a tablespace was created after the backup, and the trial recovery "
+                     "checks nothing past that point. Each node also needs the tablespace's old "
+                     "path, as an empty directory\n");
         recovery->plan.least_lsn = 0;
     } else if (search.loses_commits) {
         return ERR(
             err, NOT_FOUND,
-            "a tablespace%s%s is newer than the backup, and replay would write into its directory. "
-            "Choose a time before CREATE TABLESPACE or after a later backup, or run pgBackRest on "
-            "another machine",
+            "a tablespace%s%s was created after the backup, and replay would write into its "
+            "directory. Choose a time before CREATE TABLESPACE or after a later backup, or run "
+            "pgBackRest on another machine",
             recovery->live != NULL ? " in " : "", tablespaces.newer);
     }
     /* The archive may grow, so replay ends with a record that was read. */
@@ -155,8 +156,8 @@ static enum status judge_invalid(
     if (number(query, row, IS_MARKED) == 0) { /* Older minor versions drop without the mark. */
         return ERR(
             err, REFUSED,
-            "replay has removed the files of the database \"%s\". Choose a time before the last "
-            "commit that preceded DROP DATABASE",
+            "replay removed the files of database \"%s\". Choose a time before the last commit "
+            "that preceded DROP DATABASE",
             name);
     }
     if (scan(recovery, plan->start_lsn, &search, err) != STATUS_OK) {
@@ -164,14 +165,12 @@ static enum status judge_invalid(
     }
     if (!stop_avoids_drop(&search)) {
         (void)printf(
-            "The database \"%s\" was invalid already, because a DROP DATABASE had begun\n", name);
+            "The database \"%s\" was already invalid, because a DROP DATABASE had started\n", name);
         return STATUS_OK;
     }
     (void)printf(
-        "Replay has run into the DROP of the database \"%s\", so the recovery begins again and "
-        "stops before it%s\n",
-        name,
-        search.loses_commits ? ". The commits that were made during that DROP are left out" : "");
+        "Replay reached the DROP of database \"%s\", so recovery restarts and stops before it%s\n",
+        name, search.loses_commits ? ". Commits made during that DROP are not included" : "");
     plan->last_lsn =
         plan->last_lsn == 0 ? search.before_lsn : u64_min(plan->last_lsn, search.before_lsn);
     return STATUS_OK;
@@ -194,14 +193,14 @@ enum status scan_databases(struct recovery *recovery, struct err *err)
     }
     if (status != STATUS_OK && recovery->use == RECOVERY_COPY && server_may_run(recovery->dir)) {
         query_close(query);
-        (void)printf("Warning: the copy is not checked, so it may be incomplete: %s\n", err->text);
+        (void)printf("Warning: the copy was not checked, so it may be incomplete: %s\n", err->text);
         return STATUS_OK;
     }
     if (status == STATUS_OK && number(query, 0, END) <= recovery->plan.least_lsn) {
         status = ERR(
             err, NOT_FOUND,
-            "replay has ended before the last segment of the archive, so a segment cannot be read. "
-            "Repair the archive, or give the time of the last commit above");
+            "replay ended before the last archived segment, which means that a segment is "
+            "unreadable. Repair the archive, or specify the time of the last commit shown above");
     }
     recovery->plan.least_lsn = 0; /* A second replay stops earlier. */
     for (uint32_t row = 0; status == STATUS_OK && row < query_row_count(query); row++) {

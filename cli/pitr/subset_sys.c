@@ -72,7 +72,7 @@ enum status subset_plan(struct recovery *recovery, struct err *err)
     is_known = plan->database_oid != 0 || backups_is_built_in(wanted, UINT32_MAX);
     if (!is_known && plan->serves_database) {
         (void)printf(
-            "The database \"%s\" is younger than the backup, so the copy takes all databases\n",
+            "The database \"%s\" is newer than the backup, so the copy includes all databases\n",
             wanted);
         plan->part = RECOVERY_ALL;
         return STATUS_OK;
@@ -81,11 +81,11 @@ enum status subset_plan(struct recovery *recovery, struct err *err)
     leave_out_others(plan, contents);
     if (is_known) {
         (void)printf(
-            "For the database \"%s\" it fetches %" PRIu64 " MB\n", wanted, plan->bytes / MB);
+            "For database \"%s\", the restore fetches %" PRIu64 " MB\n", wanted, plan->bytes / MB);
     } else {
         (void)printf(
-            "Warning: the backup has no database \"%s\". It has: %s. A replay without their data "
-            "first finds out whether it was created later\n",
+            "Warning: the backup has no database \"%s\". It contains: %s. WAL is first replayed "
+            "without their data, to find out whether the database was created later\n",
             wanted, bytes);
     }
     return STATUS_OK;
@@ -102,11 +102,11 @@ static enum status take_all(struct recovery *recovery, const char *cause, struct
     if (links_free_bytes(recovery->dir) < more) {
         return ERR(
             err, FULL,
-            "the copy needs all databases and %" PRIu64 " MB, because %s. Make room, or use --into "
-            "on another volume",
+            "the copy needs all databases and %" PRIu64
+            " MB, because %s. Free up disk space, or use --into on another volume",
             needed / MB, cause);
     }
-    (void)printf("The recovery begins again, and takes all databases, because %s\n", cause);
+    (void)printf("Recovery restarts with all databases, because %s\n", cause);
     plan->part = RECOVERY_ALL;
     plan->bytes = plan->whole_bytes;
     return STATUS_OK;
@@ -127,7 +127,7 @@ enum status subset_give_up(struct recovery *recovery, struct err *err)
 {
     return take_all(
         recovery,
-        "replay has failed without the pages of the other databases, as it does for a hash index "
+        "replay failed without the pages of the other databases, which happens with a hash index "
         "or with full_page_writes off",
         err);
 }
@@ -162,8 +162,8 @@ static enum status judge(struct recovery *recovery, struct query *query, struct 
     if (oid == 0) {
         return ERR(
             err, INVALID,
-            "--database: there was no database \"%s\" at that point; check the name and --to. "
-            "There were: %s",
+            "--database: there was no database \"%s\" at that point; check the name and --to. The "
+            "databases were: %s",
             recovery->database, bytes);
     }
     if (recovery->plan.part == RECOVERY_ALL) {
@@ -174,8 +174,7 @@ static enum status judge(struct recovery *recovery, struct query *query, struct 
 
         /* Replay may copy a new database from any other one. */
         text_print(
-            cause, sizeof cause,
-            "the database \"%s\" is younger than the backup, or has got its name since",
+            cause, sizeof cause, "the database \"%s\" was created or renamed after the backup",
             recovery->database);
         return take_all(recovery, cause, err);
     }
@@ -196,7 +195,7 @@ enum status subset_check(struct recovery *recovery, struct err *err)
     if (status == STATUS_OK) {
         status = judge(recovery, query, err);
     } else {
-        err_add_context(err, "the copy cannot be asked for its databases, so leave out --database");
+        err_add_context(err, "could not query the copy for its databases, so omit --database");
     }
     query_close(query);
     return status;

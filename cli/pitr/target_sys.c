@@ -12,8 +12,8 @@
 #include "cli/zone_sys.h"
 
 #define NO_TIME                                                                                 \
-    "\"%s\" is not a time; write it as \"2026-08-01 03:00:00+02:00\". A name such as CET must " \
-    "be the one that this machine's zone had then"
+    "\"%s\" is not a time; write it as \"2026-08-01 03:00:00+02:00\". An abbreviation such as " \
+    "CET must match this machine's time zone on that date"
 
 /* Completes a target whose `when` has been parsed. */
 static enum status take_time(
@@ -26,12 +26,12 @@ static enum status take_time(
     if (!has_zone && !zone_is_unique(to)) {
         return ERR(
             err, INVALID,
-            "%s: when the clocks of this machine's time zone were changed, they showed \"%s\" "
-            "twice or not at all; add the zone, for example +02:00",
+            "%s: because of a clock change in this machine's time zone, \"%s\" occurred twice or "
+            "not at all; add the UTC offset, for example +02:00",
             option, typed);
     }
     if (!has_zone) {
-        (void)printf("\"%s\" has no time zone, so that of this machine counts\n", typed);
+        (void)printf("\"%s\" has no time zone, so this machine's time zone is used\n", typed);
     }
     if (!when_to_wall_ms(to, &target->wall_ms) || target->wall_ms > clock_wall_ms()) {
         char now[WHEN_SIZE];
@@ -39,7 +39,8 @@ static enum status take_time(
         when_print(clock_wall_ms(), 'T', now);
         return ERR(
             err, INVALID,
-            "%s: no archive has \"%s\", because it is %s now; check the date and the time zone",
+            "%s: no archive can contain \"%s\", because it is now %s; check the date and the time "
+            "zone",
             option, typed, now);
     }
     target->wall_us = target->wall_ms * 1000 + (uint64_t)to->microsecond % 1000;
@@ -115,7 +116,7 @@ enum status recovery_read_target(
     if (!has_zone && needs_zone) {
         return ERR(
             err, INVALID,
-            "--to: with --force nobody checks the time zone, so add it to \"%s\", for example "
+            "--to: with --force you cannot confirm the time zone, so add it to \"%s\", for example "
             "+00:00 for UTC",
             typed);
     }

@@ -42,8 +42,9 @@ static enum status lend_history(const struct recovery *recovery, uint32_t timeli
     if (is_later && file_exists(LINKS_PATH("%s.ready", state))) {
         return ERR(
             err, REFUSED,
-            "an undo that broke off has given \"%s\" timeline %" PRIu32 ", and the cluster has "
-            "used that number since. Use `restore --to` with the time of the restore",
+            "an interrupted undo moved \"%s\" to timeline %" PRIu32
+            ", and the cluster has since used that number. Use `restore --to` with the time of the "
+            "restore",
             recovery->dir, timeline);
     }
     timelines_path(recovery->dir, timeline, path);

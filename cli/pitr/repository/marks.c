@@ -66,8 +66,8 @@ enum status marks_leave(
     if (!share.is_mounted && repository->backup.directory != NULL) {
         return ERR(
             err, REFUSED,
-            "pgbackrest.conf says that repo1 is no directory of this machine; to use that "
-            "repository, give the word pgbackrest.conf in place of the directory");
+            "repo1 in pgbackrest.conf is not a directory on this machine; to use that repository, "
+            "specify the word pgbackrest.conf instead of the directory");
     }
     mark.dir = DIRS_PATH(
         "%s%s" BACKUP_MARKS "/%s", share.path, text_ends_with(share.path, "/") ? "" : "/",

@@ -30,7 +30,7 @@ const char *repository_advise_install(uint32_t least)
         text_addf(&text, "install version 2.%u or later", (unsigned)least);
     }
     if (least != 0 || layout != layout_get(LAYOUT_DEBIAN)) {
-        text_add(&text, ", which PostgreSQL's own repository (PGDG) has");
+        text_add(&text, " from the PostgreSQL package repository (PGDG)");
     }
     if (layout != NULL) {
         text_addf(&text, ": sudo %s install " BACKUP_PROGRAM, layout->installer);
@@ -47,7 +47,7 @@ static int run_call(
     const char *argv[BACKUPS_CALL_WORDS_MAX + 1];
 
     if (call->overflow) {
-        (void)ERR(err, INVALID, "the paths are too long for a command of pgBackRest");
+        (void)ERR(err, INVALID, "the paths are too long for a pgBackRest command");
         return RUN_FAILED;
     }
     backups_call_list(call, argv);
@@ -68,7 +68,8 @@ static enum status judge(int code, const struct run *how, struct err *err)
     }
     if (code == RUN_TIMED_OUT) {
         return ERR(
-            err, TIMEOUT, "the repository does not answer for %d s; see whether its server runs",
+            err, TIMEOUT,
+            "the repository did not respond within %d s; check that its server is running",
             (int)(how->limit_ms / 1000));
     }
     if (code == RUN_FAILED) {
@@ -76,13 +77,14 @@ static enum status judge(int code, const struct run *how, struct err *err)
     }
     if (code == RUN_MISSING) {
         return ERR(
-            err, NOT_FOUND, "this machine has no pgBackRest; %s", repository_advise_install(0));
+            err, NOT_FOUND, "pgBackRest is not installed on this machine; %s",
+            repository_advise_install(0));
     }
     if (backups_find_error(how->output->data, errors, error, sizeof error)) {
-        return ERR(err, REFUSED, "pgBackRest says: %s", error);
+        return ERR(err, REFUSED, "pgBackRest reports: %s", error);
     }
     if (errors[0] == '\0') {
-        return ERR(err, REFUSED, "pgBackRest has failed with status %d", code);
+        return ERR(err, REFUSED, "pgBackRest exited with status %d", code);
     }
     return ERR(err, REFUSED, "%.*s", (int)text_line_length(errors), errors);
 }
@@ -112,7 +114,7 @@ static enum status capture(
     how.output = &text;
     status = run_quietly(repository, call, how, err);
     if (text_overflowed(&text)) {
-        return ERR(err, FULL, "the repository has too many files; let old backups expire");
+        return ERR(err, FULL, "the repository has too many files; expire old backups");
     }
     if (status == STATUS_OK && output != NULL) {
         *output = strdup(backups_skip_warnings(bytes));
@@ -245,18 +247,19 @@ static void name_owners(const struct backups_uids *uids, struct err *err)
     if (uids->folder == BACKUPS_UID_UNKNOWN) {
         text_print(
             cause, sizeof cause,
-            ". The folders there belong to uid %u, which NFS shows for an owner that it cannot "
-            "translate, and " LAYOUT_USER " has uid %u here. Give it the same uid on all nodes, "
-            "and check the export and idmapd.conf",
+            ". Its directories are owned by uid %u, which NFS shows for an owner that it cannot "
+            "map, and " LAYOUT_USER " has uid %u here. Use the same uid for that user on all "
+                                    "nodes, and check the export and idmapd.conf",
             (unsigned)uids->folder, (unsigned)uids->own);
     } else {
         text_print(
             cause, sizeof cause,
-            ". The folders there belong to uid %u, and " LAYOUT_USER " has uid %u here. If other "
-            "nodes have uid %u, stop the processes of " LAYOUT_USER " here, run `sudo usermod -u "
-            "%u " LAYOUT_USER "` and `sudo chown -R --from=%u " LAYOUT_USER
-            " /etc /run /var/lib /var/log`. Change the owner of the "
-            "folders only if no node uses them",
+            ". Its directories are owned by uid %u, but " LAYOUT_USER
+            " has uid %u here. If other nodes use uid %u, stop all processes of " LAYOUT_USER
+            " here, run `sudo usermod -u %u " LAYOUT_USER
+            "` and `sudo chown -R --from=%u " LAYOUT_USER
+            " /etc /run /var/lib /var/log`. Change the directories' owner only if no node uses "
+            "them",
             (unsigned)uids->folder, (unsigned)uids->own, (unsigned)uids->folder,
             (unsigned)uids->folder, (unsigned)uids->own);
     }
@@ -361,8 +364,8 @@ enum status repository_check_program(
         if (!backups_knows_major(major)) {
             (void)printf(
                 "Warning: " PRODUCT_NAME
-                " does not know which pgBackRest PostgreSQL %u needs. One that is too old archives "
-                "nothing, so see its release notes.\n",
+                " does not know which pgBackRest version PostgreSQL %u requires. A version that is "
+                "too old archives nothing, so check the pgBackRest release notes.\n",
                 (unsigned)major);
         }
         return STATUS_OK;
@@ -406,7 +409,7 @@ static enum status read_option(
     free(help);
     if (text_overflowed(&text)) {
         return ERR(
-            err, INVALID, "%s in pgbackrest.conf is too long; give at most %d bytes", name,
+            err, INVALID, "%s in pgbackrest.conf is too long; use at most %d bytes", name,
             REPOSITORY_OPTION_SIZE - 1);
     }
     return STATUS_OK;
@@ -445,14 +448,14 @@ enum status repository_check_options(const struct repository *repository, struct
     if (host[0] != '\0' && minor != 0 && minor < BACKUPS_VERSION_FOR_HOST) {
         return ERR(
             err, REFUSED,
-            "pgbackrest.conf has repo1-host, and pgBackRest 2.%u can then make backups only on %s; "
-            "use a shared directory or S3, or there and on each node %s",
+            "pgbackrest.conf sets repo1-host, so pgBackRest 2.%u can take backups only on %s; use "
+            "a shared directory or S3, or, on that host and on each node, %s",
             (unsigned)minor, host, repository_advise_install(BACKUPS_VERSION_FOR_HOST));
     }
     if (repository_ignores_passphrase(repository)) {
         (void)printf("Warning: backups are not encrypted, because pgbackrest.conf has "
                      "repo1-cipher-pass without repo1-cipher-type. `" CTL_NAME
-                     " check` has the remedy.\n");
+                     " check` shows how to fix this.\n");
     }
     return STATUS_OK;
 }
@@ -484,7 +487,7 @@ void repository_tell_of_others(const struct repository *repository)
 
         if (other.backup.only_archives && repository_check_named(&other, &absent) == STATUS_OK) {
             (void)printf(
-                "repo%u of pgbackrest.conf receives all WAL. To take backups there too, run "
+                "repo%u in pgbackrest.conf receives all WAL. To take backups there too, run "
                 "`" CTL_NAME " backup enable repo%u` on the primary.\n",
                 number, number);
         }
@@ -516,23 +519,23 @@ enum status repository_check_directory(const struct repository *repository, stru
     if (status == STATUS_REFUSED) {
         return ERR(
             err, REFUSED,
-            "the user postgres finds no directory \"%s\" for the backups; mount there a volume "
-            "that all nodes share",
+            "the user postgres cannot find the backup directory \"%s\"; mount a volume there that "
+            "all nodes share",
             dir);
     }
     if (status == STATUS_OK) {
         status = test_directory(repository, "-w", err);
     }
     if (status == STATUS_REFUSED && find_other_owner(repository, &uids)) {
-        (void)ERR(err, REFUSED, "the user postgres may not write to \"%s\"", dir);
+        (void)ERR(err, REFUSED, "the user postgres cannot write to \"%s\"", dir);
         name_owners(&uids, err);
         return STATUS_REFUSED;
     }
     if (status == STATUS_REFUSED) {
         return ERR(
             err, REFUSED,
-            "the user postgres may not write to \"%s\"; see that the shared volume is mounted "
-            "there for writing, and then run: sudo chown postgres: %s && sudo chmod u+rwx %s",
+            "the user postgres cannot write to \"%s\"; check that the shared volume is mounted "
+            "there read-write, and then run: sudo chown postgres: %s && sudo chmod u+rwx %s",
             dir, dir, dir);
     }
     return status;

@@ -49,8 +49,8 @@ static enum status try_link(const void *argument, struct err *err)
     }
     return ERR(
         err, REFUSED,
-        "\"%s\" takes no symbolic links, so each backup would fail; put repo1-type=cifs into "
-        "pgbackrest.conf on each node",
+        "\"%s\" does not support symbolic links, so every backup would fail; set repo1-type=cifs "
+        "in pgbackrest.conf on each node",
         dir);
 }
 
@@ -154,10 +154,10 @@ static enum status write_stanza(const void *mark, struct err *err)
         parent = "/tmp";
     }
     if (!text_copy(scratch, sizeof scratch, DIRS_PATH("%s/" PRODUCT_NAME ".XXXXXX", parent))) {
-        return ERR(err, INVALID, "TMPDIR is too long; give it a shorter path");
+        return ERR(err, INVALID, "TMPDIR is too long; set it to a shorter path");
     }
     if (mkdtemp(scratch) == NULL) {
-        return ERR(err, IO, "could not make a directory in \"%s\": %s", parent, strerror(errno));
+        return ERR(err, IO, "could not create a directory in \"%s\": %s", parent, strerror(errno));
     }
     status = create_stanza(mark, scratch, err);
     if (file_remove_tree(scratch, &why) != STATUS_OK && status == STATUS_OK) {
