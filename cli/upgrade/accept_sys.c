@@ -82,8 +82,8 @@ static enum status leave_out(
     if (!dirs_lies_in(dir, upgrade->new_data) && !dirs_lies_in(dir, upgrade->new_config)) {
         return ERR(
             err, INVALID,
-            "PostgreSQL %u has no parameter %s, and both versions read \"%s\": remove line %u "
-            "there",
+            "PostgreSQL %u has no parameter %s, and both versions read \"%s\": remove line %u from "
+            "that file",
             upgrade->to, unknown->name, unknown->file, unknown->line);
     }
     if (file_read(unknown->file, text, sizeof text, NULL, err) != STATUS_OK) {
@@ -110,7 +110,7 @@ static enum status leave_out_unknown(const struct upgrade *upgrade, bool tells, 
             (void)fputs(output, stderr);
             return ERR(
                 err, INVALID,
-                "PostgreSQL %u refuses a copy of the configuration, as it says above: correct the "
+                "PostgreSQL %u rejects a copy of the configuration, as shown above: correct the "
                 "original",
                 upgrade->to);
         }
@@ -119,7 +119,7 @@ static enum status leave_out_unknown(const struct upgrade *upgrade, bool tells, 
         }
         if (tells) {
             (void)printf(
-                "PostgreSQL %u has no parameter %s, so it is left out of \"%s\"\n", upgrade->to,
+                "PostgreSQL %u has no parameter %s, so it is omitted from \"%s\"\n", upgrade->to,
                 unknown.name, unknown.file);
         }
     }
@@ -140,7 +140,7 @@ static enum status check_key(const struct upgrade *upgrade, const char *paramete
     return access(path, R_OK) == 0
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "the new version would not find its %s at \"%s\": give an absolute path",
+                     "the new version would not find its %s at \"%s\": specify an absolute path",
                      parameter, path);
 }
 
@@ -188,7 +188,7 @@ enum status accept_libraries(
         if (name[0] != '\0' && !has_library(dir, name)) {
             return ERR(
                 err, INVALID,
-                "%s names \"%s\", which is not installed for PostgreSQL %u on this node", user,
+                "%s refers to \"%s\", which is not installed for PostgreSQL %u on this node", user,
                 name, upgrade->to);
         }
     }

@@ -72,8 +72,8 @@ static int undo(struct job *job)
 
         if (find_primary(job, &primary) >= strtoul(job->to, NULL, 10)) {
             return ctl_error(
-                "%s serves with PostgreSQL %s already. Let this node follow: sudo systemctl enable "
-                "--now " PRODUCT_NAME,
+                "%s is already running PostgreSQL %s. To make this node follow it, run: sudo "
+                "systemctl enable --now " PRODUCT_NAME,
                 primary, job->to);
         }
         if (upgrade_node_back(&job->node) != CTL_OK) {
@@ -83,7 +83,7 @@ static int undo(struct job *job)
         if (upgrade_node_do(&job->node, upgrade_end_servers) != CTL_OK) {
             return CTL_FAILED;
         }
-        (void)printf("This node has its old version\n");
+        (void)printf("This node is on the old version\n");
     } else if (upgrade_node_undo(&job->node, true) != CTL_OK) {
         return CTL_FAILED;
     }
@@ -92,7 +92,9 @@ static int undo(struct job *job)
     }
     (void)printf(
         "When every node has gone back, run on one of them: " CTL_NAME " resume%s\n",
-        drop_note(job) ? "" : "\nIf that names this upgrade, add --force");
+        drop_note(job) ? ""
+                       : "\n"
+                         "If that command reports this upgrade, add --force");
     return CTL_OK;
 }
 
@@ -102,7 +104,7 @@ static int return_alone(struct job *job, const char *primary)
     if (job_leave(job, false, false) != CTL_OK || upgrade_node_start(&job->node) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("%s serves with the old version already, and this node follows\n", primary);
+    (void)printf("%s is already running the old version, and this node follows it\n", primary);
     return CTL_OK;
 }
 
@@ -115,9 +117,9 @@ int back_run(struct job *job, bool has_prepared)
     if (!has_left && !job->node.witness &&
         server_read_version(job->node.upgrade.old_data) >= strtoul(job->to, NULL, 10)) {
         return ctl_error(
-            "this node has no data of an older version. If it has joined since the upgrade, run "
-            "`" CTL_NAME
-            " member remove %s`, go back with the others, and add it again with empty directories",
+            "this node has no data from an older version. If it joined after the upgrade, run "
+            "`" CTL_NAME " member remove %s`, go back on the other nodes, and add this node again "
+                         "with empty directories",
             job->node.self.file.conf.name);
     }
     job->is_back_already = !has_left && (job->meeting.from != NULL ||
@@ -135,18 +137,17 @@ int back_run(struct job *job, bool has_prepared)
         return return_alone(job, primary);
     }
     if (upgrade_node_ask(&job->node, NULL) != CTL_OK) {
-        return ctl_error("--back needs a running cluster. Start the daemon here, then on each "
-                         "other node that has changed to the new version, and run this command "
+        return ctl_error("--back requires a running cluster. Start the daemon here, then on every "
+                         "other node that has switched to the new version, and run this command "
                          "again. To start it: sudo systemctl enable --now " PRODUCT_NAME);
     }
     if (upgrade_node_check_free(&job->node, NULL) != CTL_OK) {
         return CTL_FAILED;
     }
     if (job->meeting.from == NULL && !upgrade_node_is_whole(&job->node)) {
-        return ctl_error(
-            "the new version has changed the old data of this node. Begin on the replica that has "
-            "copied everything. If it has gone back already, it first has to serve: see `" CTL_NAME
-            " list` there");
+        return ctl_error("the new version has modified the old data on this node. Start on the "
+                         "replica that made a full copy. If that node has already gone back, wait "
+                         "until it is running: see `" CTL_NAME " list` there");
     }
     return operation_begin(&job->operation);
 }

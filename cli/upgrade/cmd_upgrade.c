@@ -33,7 +33,7 @@ static int begin(struct job *job, const char *name, bool only_check)
 
     if (swap_is_done(job->node.settings)) {
         return ctl_error(
-            "this node has left its old version already: use --back or --done%s%s",
+            "this node has already switched from its old version: use --back or --done%s%s",
             log[0] != '\0' ? ". The output of the upgrade is in " : "", log);
     }
     if (upgrade_node_ask(&job->node, name) != CTL_OK ||
@@ -44,7 +44,7 @@ static int begin(struct job *job, const char *name, bool only_check)
     }
     if (upgrade_node_has_run(&job->node)) {
         return ctl_error(
-            "an upgrade has stopped half way. First run on every node: sudo " CTL_NAME
+            "an upgrade stopped partway. First run on every node: sudo " CTL_NAME
             " upgrade --to %s --back",
             job->to);
     }
@@ -55,22 +55,23 @@ static int begin(struct job *job, const char *name, bool only_check)
                           : watch_copy(job, operation_begin(&job->operation));
     }
     if (!only_check) {
-        return leader == NULL ? ctl_no_leader(job->node.cluster, "whose data could be upgraded")
-                              : ctl_error(
-                                    "run this on the node of \"%s\", which has the primary",
-                                    member_field(leader, "name"));
+        return leader == NULL
+                   ? ctl_no_leader(job->node.cluster, "to upgrade")
+                   : ctl_error(
+                         "run this command on the primary, \"%s\"", member_field(leader, "name"));
     }
     if (upgrade_node_check(&job->node, false) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("This node can follow. Only the node of the primary can check the databases\n");
+    (void)printf(
+        "This node can follow the upgrade. The databases can be checked only on the primary\n");
     return CTL_OK;
 }
 
 static int stay(struct job *job)
 {
     if (!swap_is_done(job->node.settings)) {
-        return ctl_error("there is nothing left of an old version");
+        return ctl_error("no files of an old version are left");
     }
     return upgrade_node_find(job->to, NULL, NULL, &job->node) == CTL_OK &&
                    upgrade_node_forget(&job->node, job->force) == CTL_OK
@@ -136,10 +137,9 @@ static int go_on_as_first(struct job *job)
     }
     return operation_undo(operation) != CTL_OK
                ? CTL_FAILED
-               : ctl_error(
-                     "the upgrade broke off before pg_upgrade was done, so the cluster goes on "
-                     "with "
-                     "the old version, and no row is lost. Run the command again to begin anew");
+               : ctl_error("the upgrade was interrupted before pg_upgrade finished, so the cluster "
+                           "continues with the old version, and no rows were lost. Run the command "
+                           "again to start over");
 }
 
 static bool has_same_places(const struct job *job, const struct job *fresh)
@@ -169,8 +169,8 @@ static int go_on(struct job *job, struct job *fresh)
     gone_on = find_gone_on(job);
     if (gone_on != NULL && operation_step(&job->operation)->phase == OPERATION_FINAL) {
         return ctl_error(
-            "%s has gone on with the old version, so this upgrade cannot. Run on every node: "
-            "sudo " CTL_NAME " %s",
+            "%s continued with the old version, so this upgrade cannot continue. Run on every "
+            "node: sudo " CTL_NAME " %s",
             gone_on, job_command(job, "--back"));
     }
     if (gone_on != NULL && job->meeting.from != NULL) { /* The first node may have begun anew. */
@@ -183,7 +183,7 @@ static int go_on(struct job *job, struct job *fresh)
     }
     if (!text_equal(job->to, fresh->to)) {
         return ctl_error(
-            "an upgrade to %s has begun on this node. Go on with it, or go back with --back",
+            "an upgrade to %s is in progress on this node. Continue it, or go back with --back",
             job->to);
     }
     if (find_again(job) != CTL_OK) {
@@ -280,22 +280,21 @@ int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
     bool done = false;
     const struct options_spec specs[] = {
         OPTION_VALUE("to", 0, &job.to, "VERSION", "the major version, for example 18"),
-        OPTION_FLAG("check", 0, &only_check, "only ask whether it is possible"),
+        OPTION_FLAG("check", 0, &only_check, "only check whether the upgrade is possible"),
         OPTION_VALUE(
-            "from", 0, &job.meeting.from, "ADDRESS",
-            "the node on which this command has shown a code"),
+            "from", 0, &job.meeting.from, "ADDRESS", "the node where this command printed a code"),
         MEETING_OPTION(&job.meeting),
         OPTION_FLAG("back", 0, &back, "go back to the old version"),
         OPTION_FLAG("done", 0, &done, "stay with the new version, and remove the old data"),
         OPTION_FLAG(
             "no-way-back", 0, &job.no_way_back,
-            "no replica copies everything to keep its old data"),
-        OPTION_VALUE("bin-dir", 0, &job.bin_dir, "DIR", "where its programs are"),
-        OPTION_VALUE("data-dir", 0, &job.data_dir, "DIR", "where the data will be"),
-        OPTION_FLAG("force", 0, &job.force, "do not ask whether this is meant"),
+            "skip the full copy that keeps a replica's old data"),
+        OPTION_VALUE("bin-dir", 0, &job.bin_dir, "DIR", "directory of the new version's binaries"),
+        OPTION_VALUE("data-dir", 0, &job.data_dir, "DIR", "the new data directory"),
+        OPTION_FLAG("force", 0, &job.force, "do not ask for confirmation"),
         OPTION_VALUE(
             "reuse", 0, &reuse, "DIR",
-            "the daemon of a replica runs this, to keep the tables of its old data"),
+            "run by a replica's daemon, to reuse the tables in its old data"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct err err;

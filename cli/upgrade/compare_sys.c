@@ -149,12 +149,13 @@ static uint32_t tell(const struct upgrade *upgrade, const struct facts *after, b
         }
         if (count++ == 0) {
             (void)puts(
-                of_defaults ? "The new version has other defaults:" : "This differs from before:");
+                of_defaults ? "The new version has different defaults:"
+                            : "Differences from before the upgrade:");
         }
         if (now != NULL && text_equal(old->text, now)) {
             print_line(
                 old->key, old->text,
-                "unchanged, but it names a path of the old version; correct it before --done");
+                "unchanged, but it refers to a path of the old version; correct it before --done");
         } else {
             print_line(old->key, old->text, now != NULL ? now : "gone");
         }
@@ -168,7 +169,7 @@ enum status compare_tell(const struct upgrade *upgrade, struct err *err)
     struct await await = await_begin(NULL, SLOTS_MS, POLL_MS);
     const char *script = DIRS_PATH("%s/../update_extensions.sql", upgrade->new_data);
 
-    (void)printf("It has its files in ");
+    (void)printf("The new version's files are in ");
     dirs_print_new(upgrade, stdout);
     (void)printf("\n");
     if (file_exists(script)) {
@@ -176,12 +177,13 @@ enum status compare_tell(const struct upgrade *upgrade, struct err *err)
     }
     do {
         if (note(upgrade, true, &after, err) != STATUS_OK) {
-            err_add_context(err, "the upgrade is done, but its result cannot be compared");
+            err_add_context(err, "the upgrade is complete, but its result could not be compared");
             return err->status;
         }
     } while (lacks_slot(&after) && await_more(&await));
     if (tree_full(&before->tree) || tree_full(&after.tree)) {
-        return ERR(err, FULL, "the upgrade is done, but has too many databases for a comparison");
+        return ERR(
+            err, FULL, "the upgrade is complete, but there are too many databases to compare");
     }
     if (tell(upgrade, &after, false) == 0) {
         (void)puts("Settings, files and volumes are as before");

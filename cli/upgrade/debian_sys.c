@@ -26,7 +26,7 @@ static enum status refuse_if_users(
 {
     (void)context;
     if (strtoul(name, NULL, 10) >= FIRST_OID_OF_USERS) {
-        return ERR(err, REFUSED, "a user has made \"%s\"", path);
+        return ERR(err, REFUSED, "a user created \"%s\"", path);
     }
     return STATUS_OK;
 }
@@ -59,12 +59,12 @@ static void advise_removal(const struct walk *walk, const char *name, const char
     if (text_equal(dir, walk->upgrade->old_data) && !file_exists(dir)) {
         /* Debian may find the new server at the old port. Without a directory it stops nothing. */
         (void)printf(
-            "Its data were those of the old version. Remove it, and ignore the warnings that they "
-            "are gone and that a server still runs: sudo pg_dropcluster --stop %s %s\n",
+            "It held the data of the old version. Remove it, and ignore the warnings that the data "
+            "are missing and that a server is still running: sudo pg_dropcluster --stop %s %s\n",
             walk->version, name);
     } else if (is_unused(dir, walk->upgrade)) {
         (void)printf(
-            "It does not run, and has no table. Remove it: sudo pg_dropcluster %s %s\n",
+            "It is not running, and has no tables. Remove it: sudo pg_dropcluster %s %s\n",
             walk->version, name);
     } else {
         (void)printf("It may be in use, so keep it.\n");
@@ -81,8 +81,9 @@ static enum status visit_server(const char *path, const char *name, void *contex
         return STATUS_OK;
     }
     (void)printf(
-        "Debian knows the server %s/%s here, so its pg_dump may stay at version %s, and fail with "
-        "\"server version mismatch\". With the new version, let your jobs run %s/pg_dump.\n",
+        "The server %s/%s is registered with Debian's tools, so Debian's pg_dump may stay at "
+        "version %s, and fail with \"server version mismatch\". After the upgrade, make your jobs "
+        "run %s/pg_dump.\n",
         walk->version, name, walk->version, walk->upgrade->new_programs);
     if (!walk->is_done) {
         return STATUS_OK;
@@ -114,7 +115,8 @@ static void tell(struct walk walk)
 
     if (dirs_each(root != NULL ? root : LAYOUT_DEBIAN_SERVERS, visit_version, &walk, &err) !=
         STATUS_OK) {
-        (void)printf("Warning: cannot look at all servers that Debian knows: %s\n", err.text);
+        (void)printf(
+            "Warning: could not check all servers registered with Debian's tools: %s\n", err.text);
     }
 }
 

@@ -207,7 +207,7 @@ static enum status refuse_entry(const char *path, const char *name, void *contex
 {
     (void)name;
     return ERR(
-        err, INVALID, "\"%s\" exists already; remove it if no server needs it",
+        err, INVALID, "\"%s\" already exists; remove it if no server needs it",
         context != NULL ? (const char *)context : path);
 }
 
@@ -215,12 +215,11 @@ static enum status refuse_if_inside(
     const char *path, const char *name, void *context, struct err *err)
 {
     (void)name;
-    return dirs_lies_in(path, context)
-               ? ERR(err, INVALID,
-                     "\"%s\" lies in the old data directory, and would be removed with it: move it "
-                     "out first",
-                     path)
-               : STATUS_OK;
+    return dirs_lies_in(path, context) ? ERR(err, INVALID,
+                                             "\"%s\" is inside the old data directory, and would "
+                                             "be removed with it: move it out first",
+                                             path)
+                                       : STATUS_OK;
 }
 
 /* An empty directory of ours is as good as none. */
@@ -235,8 +234,8 @@ static enum status check_place(const char *dir, const char *what, struct err *er
     if (!file_is_writable(file_exists(dir) ? dir : existing)) {
         return ERR(
             err, INVALID,
-            "the new %s would be in \"%s\", and PostgreSQL's user may not write there: make it an "
-            "empty directory of that user",
+            "the new %s would be in \"%s\", where the PostgreSQL user cannot write: make it an "
+            "empty directory owned by that user",
             what, dir);
     }
     text_copy_cut(existing, sizeof existing, dir);
@@ -251,29 +250,30 @@ static enum status check_data(const struct upgrade *upgrade, struct err *err)
     if (upgrade->new_data[0] != '/' || strchr(upgrade->new_data + 1, '/') == NULL) {
         return ERR(
             err, INVALID,
-            "the new data cannot be in \"%s\": give --data-dir an absolute path that is at least "
-            "two levels deep",
+            "the new data cannot be in \"%s\": --data-dir must be an absolute path that is at "
+            "least two levels deep",
             upgrade->new_data);
     }
     if (file_exists(upgrade->new_data)) {
         return ERR(
-            err, INVALID, "\"%s\" exists already; remove it, or name another directory: --data-dir",
+            err, INVALID,
+            "\"%s\" already exists; remove it, or specify another directory with --data-dir",
             upgrade->new_data);
     }
     if (!is_on_volume_of(upgrade->new_data, upgrade->old_data, false) ||
         dirs_lies_in(existing, upgrade->old_data)) {
         return ERR(
             err, INVALID,
-            "the new data must be beside \"%s\" on its volume, and \"%s\" is not: correct "
+            "the new data must be next to \"%s\" on the same volume, and \"%s\" is not: correct "
             "--data-dir. If the old data are at the top of their volume, first move them into a "
-            "directory there",
+            "subdirectory",
             upgrade->old_data, upgrade->new_data);
     }
     return file_is_writable(existing)
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "PostgreSQL's user may not make \"%s\": let it write to \"%s\", or name "
-                     "another directory on that volume: --data-dir",
+                     "the PostgreSQL user cannot create \"%s\": allow it to write to \"%s\", or "
+                     "specify another directory on that volume with --data-dir",
                      upgrade->new_data, existing);
 }
 
@@ -374,8 +374,9 @@ enum status dirs_remove_old(const struct upgrade *upgrade, struct err *err)
     if (status == STATUS_OK && dirs_lies_in(upgrade->old_wal, upgrade->new_wal)) {
         status =
             ERR(err, INVALID,
-                "the new version has its WAL in \"%s\" too, so nothing was removed. Keep that "
-                "directory, remove only the old data directory \"%s\" yourself, and run this again",
+                "the new version also keeps its WAL in \"%s\", so nothing was removed. Keep that "
+                "directory, manually remove only the old data directory \"%s\", and run this "
+                "command again",
                 upgrade->old_wal, upgrade->old_data);
     }
     if (status == STATUS_OK && !dirs_config_is_shared(upgrade) &&

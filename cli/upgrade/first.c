@@ -52,7 +52,7 @@ static int check_members(void *argument)
 
         if (text_equal(member_field(member, "state"), "unknown")) {
             return ctl_error(
-                "%s does not answer. Start it, or remove it: member remove %s", name, name);
+                "%s is not responding. Start it, or remove it: member remove %s", name, name);
         }
         if (!text_equal(name, job->first) && !member_is_witness(member)) {
             has_replica = true;
@@ -64,8 +64,8 @@ static int check_members(void *argument)
     }
     return has_keeper
                ? check_rows(job)
-               : ctl_error("each replica has the tag nofailover, so there would be no way back. "
-                           "Take it from one of them, or add --no-way-back");
+               : ctl_error("every replica has the tag nofailover, so you could not go back to the "
+                           "old version. Remove the tag from one of them, or add --no-way-back");
 }
 
 static int check_files(void *argument)
@@ -126,8 +126,8 @@ static int confirm(void *argument)
 {
     struct job *job = argument;
     const char *question = job_is_back(job)
-                               ? "What was written since the upgrade will be lost. Go back?"
-                               : "Nobody can write for a short time. Go on?";
+                               ? "Everything written since the upgrade will be lost. Go back?"
+                               : "Writes will be unavailable for a short time. Continue?";
 
     return job->force || prompt_confirm(question) ? CTL_OK : CTL_FAILED;
 }
@@ -168,7 +168,8 @@ static int call_roll(void *argument)
     meeting_tell_all(&job->meeting, JOB_WAIT);
     if (meet(
             job, JOB_PRESENT_MS,
-            "If its command has ended, run it there again. Nothing has stopped yet") != CTL_OK) {
+            "If the command on that node has exited, run it there again. Nothing has been stopped "
+            "yet") != CTL_OK) {
         return CTL_FAILED;
     }
     if (ctl_cluster(job->ctl, NULL, &cluster, &err) != STATUS_OK ||
@@ -179,7 +180,7 @@ static int call_roll(void *argument)
     return job_is_back(job) ||
                    text_equal(member_field(member_find_leader(cluster), "name"), job->first)
                ? CTL_OK
-               : ctl_error("this node is not the primary any more");
+               : ctl_error("this node is no longer the primary");
 }
 
 /* --- The old version can still go on --- */
@@ -219,7 +220,7 @@ static int release(void *argument)
     }
     while (cluster_release(job->ctl, &note, !member_flag(job->node.config, "pause"), &err) !=
            STATUS_OK) {
-        await_tell(&await, "Waiting for the cluster, to end its pause: %s", err.text);
+        await_tell(&await, "Waiting to resume the cluster: %s", err.text);
         if (!await_more(&await)) {
             return ctl_error("the cluster is still paused, so start its nodes: %s", err.text);
         }
@@ -282,11 +283,10 @@ static int choose_keeper(void *argument)
             }
         }
     } while (is_wanted && await_more(&await));
-    return !is_wanted
-               ? CTL_OK
-               : ctl_error(
-                     "no replica that may take over has got the last commits, so there would be "
-                     "no way back. Repair a replica and try it again, or add --no-way-back");
+    return !is_wanted ? CTL_OK
+                      : ctl_error("no replica that can be promoted received the last commits, so "
+                                  "you could not go back to the old version. Repair a replica and "
+                                  "try again, or add --no-way-back");
 }
 
 /* --- The change of the version --- */
@@ -341,13 +341,13 @@ static int start(void *argument)
         }
         if (!await_more(&await)) {
             return ctl_error(
-                "PostgreSQL does not serve yet; `" CTL_NAME
-                " list` says why. The upgrade was to version %s",
+                "PostgreSQL is not accepting connections yet; `" CTL_NAME
+                " list` shows why. The upgrade was to version %s",
                 job->to);
         }
     }
     if (job_is_back(job)) {
-        (void)printf("The old version serves again\n");
+        (void)printf("The old version is running again\n");
     }
     return CTL_OK;
 }
@@ -358,16 +358,16 @@ static int sum_up(void *argument)
     struct job *job = argument;
 
     if (job->stopped_ms == 0) {
-        (void)printf("PostgreSQL %s serves\n", job->to);
+        (void)printf("PostgreSQL %s is running\n", job->to);
     } else {
         (void)printf(
-            "PostgreSQL %s serves. Nobody could write for %.0f s\n", job->to,
+            "PostgreSQL %s is running. Writes were unavailable for %.0f s\n", job->to,
             (double)(clock_boot_ms() - job->stopped_ms) / 1000);
         (void)upgrade_node_do(&job->node, compare_tell); /* A failure is only told. */
     }
     (void)printf(
         "Now run on this node: vacuumdb --all --analyze-in-stages\n"
-        "When you are sure that you stay with the new version, run on every node:\n"
+        "When you are sure that you want to keep the new version, run on every node:\n"
         "sudo " CTL_NAME " %s\n",
         job_command(job, "--done"));
     return CTL_OK;

@@ -12,7 +12,7 @@
 
 #define ASK_MS     500
 #define GIVE_UP_MS (2 * (uint64_t)JOB_PRESENT_MS) /* By then the first node has paused. */
-#define WAITING    "Waiting for %s, whose output says what it does. %s"
+#define WAITING    "Waiting for %s; see the output there for progress. %s"
 
 static int check_files(void *argument)
 {
@@ -30,20 +30,20 @@ static enum status keep_greeting(void *owner, char *text, struct err *err)
     if (name == NULL || to == NULL) {
         return ERR(
             err, INVALID,
-            "the other node has gone on without this one. End the command there, and run on every "
+            "the other node continued without this one. Stop the command there, and run on every "
             "node: sudo " CTL_NAME " upgrade --to %s --back",
             job->to);
     }
     if (!text_starts_with(text, job->direction)) {
         return ERR(
             err, INVALID,
-            "one of the two nodes was given --back and the other was not; run exactly the "
-            "command that the other node shows");
+            "--back was specified on only one of the two nodes; run exactly the command that the "
+            "other node shows");
     }
     if (strtoul(to + 1, NULL, 10) != strtoul(job->to, NULL, 10)) {
         return ERR(
             err, INVALID,
-            "the other node was given --to %lu, and this one --to %s; run exactly the command that "
+            "the other node uses --to %lu, but this one uses --to %s; run exactly the command that "
             "the other node shows",
             strtoul(to + 1, NULL, 10), job->to);
     }
@@ -51,8 +51,7 @@ static enum status keep_greeting(void *owner, char *text, struct err *err)
     return member_find(job->node.cluster, job->first) != NULL
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "the node at the address after --from is %s, which is no member of this "
-                     "node's "
+                     "the node at the --from address is %s, which is not a member of this node's "
                      "cluster; check that address",
                      job->first);
 }
@@ -144,9 +143,9 @@ int follow_wait(void *argument)
 {
     struct job *job = argument;
 
-    (void)printf("This node is ready, and waits for %s\n", job->first);
+    (void)printf("This node is ready, and is waiting for %s\n", job->first);
     (void)fflush(stdout);
-    return come(job, AWAIT_FOR_EVER, "Ctrl-C ends this") ? CTL_OK : CTL_FAILED;
+    return come(job, AWAIT_FOR_EVER, "Press Ctrl-C to cancel") ? CTL_OK : CTL_FAILED;
 }
 
 /* This node may have missed the word to stay. */
@@ -156,7 +155,7 @@ static int hear(void *argument)
 
     while (!is_order(job->how)) {
         if (text_equal(job->how, JOB_STAY) || !come(job, GIVE_UP_MS, job_help_there(job))) {
-            return ctl_error("this was called off, and nothing was changed");
+            return ctl_error("the operation was cancelled, and nothing was changed");
         }
     }
     return CTL_OK;
@@ -187,12 +186,13 @@ static int start(void *argument)
     while (cluster_health(job->ctl, member_find(job->node.cluster, job->first), "/health") == 0) {
         if (!await_more(&await)) {
             return ctl_error(
-                "the daemon of %s still does not answer; read the output of the command there. %s",
+                "the daemon on %s is still not responding; check the output of the command there. "
+                "%s",
                 job->first,
                 job_is_back(job)
-                    ? "When that daemon runs, start this node: sudo systemctl enable "
+                    ? "When that daemon is running, start this node: sudo systemctl enable "
                       "--now " PRODUCT_NAME
-                    : "If it has ended, run it there again. Then run the same command here again");
+                    : "If it has exited, run it there again. Then run the same command here again");
         }
         (void)has_come(job); /* A second run there holds the meetings again. */
         await_tell(&await, WAITING, job->first, job_help_there(job));
@@ -201,10 +201,11 @@ static int start(void *argument)
         return CTL_FAILED;
     }
     (void)printf(
-        "This node follows%s\n", reuses(job) ? ", and keeps its tables"
-                                 : text_equal(job->how, JOB_KEEP)
-                                     ? ". It copies everything, so its old data are the way back"
-                                     : "");
+        "This node follows the primary%s\n",
+        reuses(job) ? ", and keeps its tables"
+        : text_equal(job->how, JOB_KEEP)
+            ? ". It makes a full copy, so its old data can be used to go back"
+            : "");
     return CTL_OK;
 }
 

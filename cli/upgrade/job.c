@@ -53,8 +53,8 @@ const char *job_help_there(const struct job *job)
 
     (void)snprintf(
         help, sizeof help,
-        "If its command has ended, run it there again. If that node is lost, %srun on every node: "
-        "sudo " CTL_NAME " %s",
+        "If the command on that node has exited, run it there again. If that node is lost, %srun "
+        "on every node: sudo " CTL_NAME " %s",
         job_is_back(job) && job->meeting.from == NULL ? "start the daemon here, and " : "",
         job_command(job, "--back"));
     return help;
@@ -66,7 +66,7 @@ static const char *help_here(const struct job *job)
 
     (void)snprintf(
         help, sizeof help, "run the same command again. %s run on every node: sudo " CTL_NAME " %s",
-        job_is_back(job) ? "If a node is lost, start the daemon of the one that began, and"
+        job_is_back(job) ? "If a node is lost, start the daemon on the node where you started, and"
                          : "To go back instead,",
         job_command(job, "--back"));
     return help;
@@ -75,7 +75,7 @@ static const char *help_here(const struct job *job)
 /* A power cut ends this process, so it says it before. */
 void job_say_what_helps(const struct job *job)
 {
-    (void)printf("If this breaks off, %s\n", help_here(job));
+    (void)printf("If this command is interrupted, %s\n", help_here(job));
 }
 
 int job_leave(struct job *job, bool is_first, bool reuses)
@@ -98,7 +98,8 @@ static void advise(const void *argument)
 
     if (!text_equal(operation_step(&job->operation)->name, "start")) {
         (void)ctl_error(
-            "this has stopped half way, and no row is lost. To go on, %s", help_here(job));
+            "the operation stopped partway, and no rows were lost. To continue, %s",
+            help_here(job));
     }
 }
 

@@ -321,7 +321,7 @@ static enum status compare(struct query *query, const struct upgrade *upgrade, s
     enum status status;
 
     if (upgrade->old_programs[0] == '\0') {
-        return ERR(err, NOT_FOUND, "the programs of the old version are missing");
+        return ERR(err, NOT_FOUND, "the binaries of the old version are missing");
     }
     if (fetch(query, OLD_CONTROL, new_data, err) != STATUS_OK ||
         fetch(query, NEW_CONTROL, new_data, err) != STATUS_OK ||
@@ -342,8 +342,8 @@ static enum status compare(struct query *query, const struct upgrade *upgrade, s
                    controldata_is_identifier(query_value(query, 0, 0), upgraded.system_identifier)
                ? status
                : ERR(err, REFUSED,
-                     "the primary has another system identifier than the data that pg_upgrade "
-                     "made" MUST_COPY);
+                     "the primary's system identifier differs from that of the data that "
+                     "pg_upgrade created" MUST_COPY);
 }
 
 /*

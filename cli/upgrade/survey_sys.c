@@ -46,34 +46,35 @@ struct finding {
 static const struct finding findings[] = {
     FINDING(
         "SELECT '' WHERE pg_is_in_recovery()", true,
-        "a standby cluster has the version of the cluster that it follows: upgrade that one, and "
-        "build this one anew",
+        "a standby cluster must run the same version as the cluster that it follows: upgrade that "
+        "cluster, and rebuild this one",
         ""),
     /* pg_upgrade finds such a name only when the cluster has stopped, and does not say which it is.
      * Who may create databases may choose it. */
     FINDING(
         "SELECT translate(datname, E'\\n\\r', '**') FROM pg_database WHERE datname ~ E'[\\n\\r]'",
         true,
-        "pg_upgrade cannot take over a database with a line feed in its name: rename or drop \"",
-        "\", where each * may be one"),
+        "pg_upgrade cannot upgrade a database with a line break in its name: rename or drop \"",
+        "\", where each * may stand for a line break"),
     /* The daemon would make a new slot of that name, and the subscriber would not notice the gap.
      */
     FINDING(
         "SELECT slot_name FROM pg_replication_slots WHERE plugin IS NOT NULL AND NOT temporary",
         true, "an upgrade loses the logical slot \"",
-        "\", and its subscriber would miss changes: stop the writers, let it catch up, take it out "
-        "of `slots` and drop it; make it again afterwards"),
+        "\", and its subscriber would miss changes: stop writes, let the subscriber catch up, "
+        "remove the slot from `slots` and drop it; recreate it afterwards"),
     FINDING(
         "SELECT string_agg(subname, ', ') FROM pg_subscription WHERE subenabled HAVING count(*) > "
         "0",
         false,
-        "pg_upgrade switches these subscriptions off, and before version 17 it forgets how far "
-        "they were: ",
+        "pg_upgrade disables these subscriptions, and before version 17 it does not preserve their "
+        "progress: ",
         ""),
     FINDING(
         "SELECT string_agg(name, ', ') FROM pg_settings WHERE pending_restart HAVING count(*) > 0",
         false,
-        "These parameters wait for a restart, and the new version begins with their new values: ",
+        "These parameters are pending a restart, and the new version will start with their new "
+        "values: ",
         ""),
 };
 
@@ -162,7 +163,7 @@ enum status survey_check_replica(const struct upgrade *upgrade, struct err *err)
         STATUS_OK) {
         query_close(query);
         (void)printf(
-            "PostgreSQL on this node could not be asked, so the command goes on without checking "
+            "Could not query PostgreSQL on this node, so the command continues without checking "
             "extensions and free disk space here: %s\n",
             err->text);
         return STATUS_OK;
@@ -171,8 +172,8 @@ enum status survey_check_replica(const struct upgrade *upgrade, struct err *err)
         (uint64_t)volume.f_bavail * volume.f_frsize >> 20 <
             strtoull(query_value(query, 0, 0), NULL, 10)) {
         (void)printf(
-            "This node has no room for a second copy of %s MB. If it has to copy everything, it "
-            "stays down until it has\n",
+            "This node does not have enough disk space for a second copy of %s MB. If it needs a "
+            "full copy, it stays down until there is enough space\n",
             query_value(query, 0, 0));
     }
     query_close(query);

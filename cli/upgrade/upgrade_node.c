@@ -117,7 +117,8 @@ enum status upgrade_node_read(struct ctl *ctl, struct upgrade_node *node, struct
     *node = (struct upgrade_node){.ctl = ctl, .settings = ctl->settings.path};
     if (node->settings == NULL) {
         return ERR(
-            err, INVALID, "run this on a node of the cluster: this machine has no settings of one");
+            err, INVALID,
+            "this machine has no node settings; run this command on a node of the cluster");
     }
     (void)snprintf(
         old, sizeof old, "%s%s", node->settings, swap_is_done(node->settings) ? SWAP_END : "");
@@ -170,8 +171,8 @@ int upgrade_node_check_free(const struct upgrade_node *node, const char *first)
     }
     /* A restore has no pause while it fetches the backup. */
     return told_anywhere(node->cluster, FINDING_RESTORE_UNFINISHED)
-               ? ctl_error("a restore has not finished; `" CTL_NAME
-                           " list` says how to go on or back")
+               ? ctl_error("a restore did not finish; `" CTL_NAME
+                           " list` shows how to continue or undo it")
                : CTL_OK;
 }
 
@@ -305,7 +306,7 @@ static int check_variables(void)
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (getenv(names[i]) != NULL) {
             return ctl_error(
-                "an upgrade cannot change the variable %s: put its value into the settings file, "
+                "an upgrade cannot change the variable %s: move its value to the settings file, "
                 "and unset it",
                 names[i]);
         }
@@ -322,8 +323,8 @@ static void tell_methods(const struct upgrade_node *node)
          at = at->next) {
         if (node_text(at) != NULL && !text_equal(node_text(at), "basebackup")) {
             (void)printf(
-                "The replica method %s could write into the old directories, so pg_basebackup "
-                "takes its place%s\n",
+                "The replica method %s could write into the old directories, so pg_basebackup is "
+                "used instead%s\n",
                 node_text(at),
                 upgrade_settings_clone_by_name(node->self.file.root) ? "" : " until --done");
         }
@@ -355,7 +356,7 @@ int upgrade_node_check(struct upgrade_node *node, bool is_primary)
     }
     if (dirs_lies_in(node->settings, node->upgrade.old_data)) {
         return ctl_error(
-            "\"%s\" lies in the old data directory, and would be removed with it: move it out "
+            "\"%s\" is inside the old data directory, and would be removed with it: move it out "
             "first",
             node->settings);
     }
@@ -389,9 +390,9 @@ static int run_with_logs(struct upgrade_node *node, upgrade_task *run)
 
     node->has_logs = status == STATUS_REFUSED;
     if (node->has_logs) {
-        (void)fputs("What pg_upgrade has written is in ", stderr);
+        (void)fputs("The files that pg_upgrade wrote are in ", stderr);
         dirs_print_new(&node->upgrade, stderr);
-        (void)fputs(". Remove it before you try again.\n", stderr);
+        (void)fputs(". Remove them before you try again.\n", stderr);
     }
     return exit_status(status);
 }
@@ -399,12 +400,12 @@ static int run_with_logs(struct upgrade_node *node, upgrade_task *run)
 int upgrade_node_prepare(struct upgrade_node *node)
 {
     (void)printf(
-        "Asking pg_upgrade whether PostgreSQL %u can take over \"%s\"\n", node->upgrade.to,
+        "Checking with pg_upgrade whether PostgreSQL %u can upgrade \"%s\"\n", node->upgrade.to,
         node->upgrade.old_data);
     if (run_with_logs(node, upgrade_prepare) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("It can\n");
+    (void)printf("The check passed\n");
     return CTL_OK;
 }
 
@@ -413,7 +414,7 @@ static enum status work_undo(const struct upgrade *upgrade, struct err *err)
     if (upgrade_end_servers(upgrade, err) != STATUS_OK || upgrade_undo(upgrade, err) != STATUS_OK) {
         return err->status;
     }
-    (void)printf("\"%s\" is as it was\n", upgrade->old_data);
+    (void)printf("\"%s\" is in its original state\n", upgrade->old_data);
     return STATUS_OK;
 }
 
@@ -459,7 +460,7 @@ static enum status work_run(const struct upgrade *upgrade, struct err *err)
         return STATUS_REFUSED;
     }
     if (reuse != STATUS_OK || reuse_keep(upgrade, &why) != STATUS_OK) {
-        (void)printf("The replicas have to copy everything: %s\n", why.text);
+        (void)printf("The replicas need a full copy: %s\n", why.text);
     } else {
         answer = 1;
     }
@@ -477,8 +478,8 @@ int upgrade_node_run(struct upgrade_node *node, bool *can_reuse)
     if (node->has_logs) {
         (void)fprintf(
             stderr,
-            "If its logs name an unrecognized parameter, the PostgreSQL %u here is older than the "
-            "last update of %u: install its newest minor version.\n",
+            "If its logs report an unrecognized parameter, the installed PostgreSQL %u is older "
+            "than the last update of %u: install its newest minor version.\n",
             node->upgrade.to, node->upgrade.from);
     }
     return status;
@@ -501,7 +502,7 @@ static int stop_daemon(const struct upgrade_node *node)
         return ctl_fail(&err);
     }
     if (status == STATUS_NOT_FOUND && this_node_runs(store)) {
-        (void)printf("%s. Stop the daemon of this node yourself\n", err.text);
+        (void)printf("%s. Stop the daemon on this node manually\n", err.text);
         (void)fflush(stdout);
     }
     while (this_node_runs(store)) {
@@ -524,7 +525,7 @@ int upgrade_node_start(const struct upgrade_node *node)
 
     if (status == STATUS_NOT_FOUND) {
         (void)printf(
-            "%s. Start the daemon of this node yourself: %s %s\n", err.text, PRODUCT_NAME,
+            "%s. Start the daemon on this node manually: %s %s\n", err.text, PRODUCT_NAME,
             node->settings);
         (void)fflush(stdout);
         return CTL_OK;
@@ -597,7 +598,7 @@ int upgrade_node_reuse(struct ctl *ctl, const char *old_data)
     }
     leader = member_find_leader(before.cluster);
     if (leader == NULL) {
-        return ctl_no_leader(before.cluster, "whose data could be followed");
+        return ctl_no_leader(before.cluster, "to follow");
     }
     this_node_apply(&now, before.config);
     login.host = member_field(leader, "host");
@@ -622,7 +623,7 @@ int upgrade_node_unleave(struct upgrade_node *node, bool is_replica)
     if (upgrade_node_is_in_use(node)) {
         return ctl_error(
             "a daemon has already used the new data directory \"%s\", so this node cannot repeat "
-            "the interrupted step of the upgrade. In this case a further run does not help, so use "
+            "the interrupted step of the upgrade. Running the command again will not help; use "
             "--back",
             node->upgrade.new_data);
     }
@@ -742,15 +743,15 @@ int upgrade_node_forget(struct upgrade_node *node, bool force)
     }
     if (!node->witness) {
         if (!is_in_use(&node->upgrade)) {
-            return ctl_error("the new version does not run on this node yet");
+            return ctl_error("the new version is not running on this node yet");
         }
         (void)printf("This removes \"%s\"", node->upgrade.old_data);
         if (node->upgrade.old_config[0] != '\0' && !dirs_config_is_shared(&node->upgrade)) {
             (void)printf(" and \"%s\"", node->upgrade.old_config);
         }
         (void)printf(
-            ", with the old WAL and the old files of tablespaces. Then there is no way back\n");
-        if (!force && !prompt_confirm("Stay with the new version?")) {
+            ", with the old WAL and the old tablespace files. You cannot go back afterwards\n");
+        if (!force && !prompt_confirm("Keep the new version?")) {
             return CTL_FAILED;
         }
     }

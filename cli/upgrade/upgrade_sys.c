@@ -59,7 +59,7 @@ static enum status check_programs(const struct upgrade *upgrade, struct err *err
         (const char *[]){DIRS_PATH("%s/postgres", upgrade->new_programs), "--version", NULL}, err);
     if (status == STATUS_OK && strstr(output, DIRS_PATH("(PostgreSQL) %u", upgrade->to)) == NULL) {
         return ERR(
-            err, INVALID, "\"%s\" has another version: %.*s", upgrade->new_programs,
+            err, INVALID, "\"%s\" contains a different version: %.*s", upgrade->new_programs,
             (int)strcspn(output, "\n"), output);
     }
     return status;
@@ -92,24 +92,26 @@ enum status upgrade_find(
     if (upgrade->from == 0) {
         return ERR(
             err, NOT_FOUND,
-            "\"%s/PG_VERSION\" cannot be read: run this as root, on a node that has data",
+            "could not read \"%s/PG_VERSION\": run this command as root, on a node that has data",
             upgrade->old_data);
     }
     if (upgrade->to <= upgrade->from) {
         return ERR(
-            err, INVALID, "the data are of version %u; give a newer one with --to", upgrade->from);
+            err, INVALID, "the data are from version %u; specify a newer version with --to",
+            upgrade->from);
     }
     if (upgrade->old_programs[0] == '\0') {
-        return ERR(err, NOT_FOUND, "the programs of PostgreSQL %u are missing", upgrade->from);
+        return ERR(err, NOT_FOUND, "the PostgreSQL %u binaries are missing", upgrade->from);
     }
     if (new_programs != NULL && new_programs[0] != '/') {
-        return ERR(err, INVALID, "--bin-dir \"%s\": give an absolute path", new_programs);
+        return ERR(err, INVALID, "--bin-dir \"%s\": specify an absolute path", new_programs);
     }
     if (new_programs != NULL) {
         text_copy_cut(upgrade->new_programs, sizeof upgrade->new_programs, new_programs);
     } else if (!installed_find(upgrade->to, upgrade->new_programs, sizeof upgrade->new_programs)) {
         return ERR(
-            err, NOT_FOUND, "install PostgreSQL %u, or say where it is: --bin-dir", upgrade->to);
+            err, NOT_FOUND, "install PostgreSQL %u, or specify its location with --bin-dir",
+            upgrade->to);
     }
     dirs_copy_path(upgrade->new_data, new_data == NULL ? "" : new_data);
     return check_programs(upgrade, err);
@@ -174,8 +176,8 @@ static enum status run_pg_upgrade(
     if (status != STATUS_OK && !text_equal(facts->first_user, upgrade->user)) {
         err_add_context(
             err,
-            "the role \"%s\", which initdb has made, must be able to log in through the Unix "
-            "socket without a password",
+            "the role \"%s\", which initdb created, must be able to log in through the Unix socket "
+            "without a password",
             facts->first_user);
     }
     return status;
@@ -376,7 +378,7 @@ enum status upgrade_end_servers(const struct upgrade *upgrade, struct err *err)
         }
         while (pid != 0 && find_left_server(dirs[i]) == pid) {
             if (!await_more(&await) && !await.is_interrupted) {
-                return ERR(err, TIMEOUT, "the server with pid %ld does not stop", (long)pid);
+                return ERR(err, TIMEOUT, "the server with pid %ld did not stop", (long)pid);
             }
         }
     }
