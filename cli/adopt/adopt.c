@@ -37,14 +37,15 @@ static enum status check_member(const struct node *member, struct err *err)
     const char *name = member_field(member, "name");
 
     if (tree_get(member, "group") != NULL) {
-        return ERR(err, REFUSED, "this is a cluster of Citus, which " PRODUCT_NAME " cannot run");
+        return ERR(
+            err, REFUSED, "this is a Citus cluster, which " PRODUCT_NAME " does not support");
     }
     for (const struct node *other = member->next; other != NULL; other = other->next) {
         if (share_host(member, other)) {
             return ERR(
                 err, REFUSED,
-                "%s and %s have the same host, and this command needs a machine for each node; "
-                "give each file a section raft with a port of its own by hand",
+                "%s and %s are on the same host, but this command requires one machine per node; "
+                "manually add a raft section with a unique port to each settings file",
                 name, member_field(other, "name"));
         }
     }
@@ -58,7 +59,7 @@ enum status adopt_check_cluster(const struct node *cluster, struct err *err)
     if (member_first(cluster, "members") != NULL &&
         tree_child(cluster, "members")->count > PLAN_NODES_MAX) {
         return ERR(
-            err, REFUSED, "a cluster has at most %d members; take some out of Patroni first",
+            err, REFUSED, "a cluster has at most %d members; remove some from Patroni first",
             PLAN_NODES_MAX);
     }
     for (const struct node *at = member_first(cluster, "members");
@@ -74,16 +75,16 @@ enum status adopt_check_schedules(const struct node *cluster, struct err *err)
         if (tree_get(at, "scheduled_restart") != NULL) {
             return ERR(
                 err, REFUSED,
-                "the restart that is scheduled for %s would be lost; wait for it, or run: "
-                "patronictl flush CLUSTER restart",
+                "the restart scheduled for %s would be lost; wait for it, or run: patronictl flush "
+                "CLUSTER restart",
                 member_field(at, "name"));
         }
     }
     return tree_get(cluster, "scheduled_switchover") == NULL
                ? STATUS_OK
                : ERR(err, REFUSED,
-                     "the switchover that is scheduled would be lost; wait for it, or run: "
-                     "patronictl flush CLUSTER switchover");
+                     "the scheduled switchover would be lost; wait for it, or run: patronictl "
+                     "flush CLUSTER switchover");
 }
 
 static struct node *addresses(struct tree *tree, const struct adopt_source *source)
@@ -177,7 +178,7 @@ enum status adopt_settings(
     struct node *others;
 
     if (tree_get(root, "citus") != NULL) {
-        return ERR(err, INVALID, "this is a node of Citus, which " PRODUCT_NAME " cannot run");
+        return ERR(err, INVALID, "this is a Citus node, which " PRODUCT_NAME " does not support");
     }
     if (own == NULL) {
         return ERR(err, INVALID, "restapi.connect_address is missing");
@@ -203,7 +204,7 @@ enum status adopt_settings(
     tree_put_path(tree, root, "raft.password", tree_copy(tree, tree_get(shared, "raft.password")));
     tree_put_path(tree, root, "bootstrap.dcs", tree_copy(tree, tree_get(shared, "bootstrap.dcs")));
     return tree_full(tree) ? ERR(err, FULL,
-                                 "the settings are too large; shorten long lists in those of "
-                                 "Patroni, such as pg_hba")
+                                 "the settings are too large; shorten long lists in Patroni's "
+                                 "settings, such as pg_hba")
                            : STATUS_OK;
 }

@@ -67,12 +67,12 @@ static enum status read_old(struct adoption *job, struct err *err)
         return err->status;
     }
     if (tree_get(job->old, "postgresql") == NULL) {
-        return ERR(err, INVALID, "%s: this is no settings file of Patroni", patroni->file);
+        return ERR(err, INVALID, "%s: this is not a Patroni settings file", patroni->file);
     }
     if (patroni->pid == 0) {
         (void)printf(
-            "Warning: no Patroni on this machine was started with %s. If its service has "
-            "variables, give them to this command.\n",
+            "Warning: no Patroni on this machine was started with %s. If its service sets "
+            "environment variables, pass them to this command.\n",
             patroni->file);
     } else {
         inherit_variables(tree, job->old, patroni->variables, this_node_environment());
@@ -114,7 +114,7 @@ static int ask_patroni(void *argument)
     if (take_login(job->ctl, job->old, &err) != STATUS_OK ||
         ctl_get(job->ctl, "/cluster", &job->over.cluster, NULL, &err) != STATUS_OK ||
         ctl_get(job->ctl, "/config", &job->over.config, NULL, &err) != STATUS_OK) {
-        return ctl_error("Patroni has to run on this machine: %s", err.text);
+        return ctl_error("Patroni must be running on this machine: %s", err.text);
     }
     return CTL_OK;
 }
@@ -157,8 +157,8 @@ static enum status try_settings(struct adoption *job, struct err *err)
     if (this_node_was_member(conf.raft.data_dir)) {
         return ERR(
             err, REFUSED,
-            "this machine has been a node before, and would go on with what it knew then. First "
-            "run: sudo " CTL_NAME " setup --undo");
+            "this machine was a node before, and would continue with its old state. First run: "
+            "sudo " CTL_NAME " setup --undo");
     }
     if (!trial_passes(&trial) && !job->force) {
         return ERR(
@@ -178,7 +178,7 @@ static enum status put_earlier_aside(const struct ctl *ctl, const char *text, st
         file_exists(path) ? file_read_alloc(path, CONF_FILE_BYTES, &found, NULL, err) : STATUS_OK;
 
     if (found != NULL && text_starts_with(found, ADOPT_HEAD) && !text_equal(found, text)) {
-        (void)printf("The settings of an earlier try are now in %s.\n", aside);
+        (void)printf("The settings from an earlier attempt were moved to %s.\n", aside);
         status = file_rename(path, aside, err);
     }
     free(found);
@@ -196,7 +196,7 @@ static void keep_history(struct adoption *job)
         tree_json_print(history, 0, &ctl->text, &err) != STATUS_OK ||
         place_replace(ADOPT_STORE_DIR "/" HISTORY_FILE_NAME, ctl->text.data, &job->user, &err) !=
             STATUS_OK) {
-        (void)printf("Warning: Patroni's history does not come along: %s.\n", err.text);
+        (void)printf("Warning: Patroni's history was not imported: %s.\n", err.text);
     }
     text_init(&ctl->text, ctl->text.data, ctl->text.size);
 }
@@ -217,7 +217,7 @@ static enum status write_new(struct adoption *job, const struct node *shared, st
         return err->status;
     }
     if (operation_forget(&job->over.operation) != CTL_OK) {
-        return ERR(err, REFUSED, "an earlier try still waits on this machine");
+        return ERR(err, REFUSED, "an earlier attempt is still waiting on this machine");
     }
     if (put_earlier_aside(ctl, text.data, err) != STATUS_OK ||
         settle_write(ctl, job->made, text.data, SETTLE_BESIDE, err) != STATUS_OK) {
@@ -246,7 +246,7 @@ static void say_refused(struct conf_file *file)
                 ? 0
                 : this_node_try_parameters(programs.postgres, &postgresql, complaints);
     if (count > 0) {
-        (void)printf("PostgreSQL refuses this, so " PRODUCT_NAME " leaves it out:\n");
+        (void)printf("PostgreSQL rejects the following, so " PRODUCT_NAME " omits it:\n");
     }
     for (uint32_t i = 0; i < count; i++) {
         (void)printf("  %s\n", complaints[i].text);
@@ -269,15 +269,15 @@ static int say_differences(void *argument)
         say_refused(&file);
         conf_unload(&file);
     }
-    (void)printf("This machine has its settings, in %s.\n", settle_path(ctl));
+    (void)printf("This machine is configured in %s.\n", settle_path(ctl));
     if (problems.count > 0) {
-        (void)printf("They differ from Patroni's in this:\n");
+        (void)printf("The settings differ from Patroni's as follows:\n");
     }
     for (uint32_t i = 0; i < problems.count; i++) {
         (void)printf("  %s\n", problems.items[i].text);
     }
     if (variables != NULL) {
-        (void)printf("These variables of Patroni are in postgresql.environment:");
+        (void)printf("These variables from Patroni's environment are in postgresql.environment:");
         for (const struct node *at = variables->first; at != NULL; at = at->next) {
             (void)printf(" %s", at->key);
         }
@@ -303,26 +303,28 @@ static void say_cluster_differences(const struct adoption *job)
     }
     if (value_seconds(ttl, &ttl_ms) && ttl_ms > SHORT_TTL_MS) {
         (void)printf(
-            is_synchronous
-                ? "ttl stays %s; with ttl 2 a lost primary would be replaced within a second, but "
-                  "so would one that is silent for 0.6 s.\n"
-                : "ttl stays %s; with ttl 10 a lost primary would be replaced after 10 s, and with "
-                  "synchronous_mode quorum and ttl 2 within a second and without lost commits.\n",
+            is_synchronous ? "ttl stays %s; with ttl 2, a failed primary would be replaced within "
+                             "a second, but so would one that does not respond for 0.6 s.\n"
+                           : "ttl stays %s; with ttl 10, a failed primary would be replaced after "
+                             "10 s. With synchronous_mode quorum and ttl 2, it would be replaced "
+                             "within a second, without losing commits.\n",
             ttl);
     }
     if (voters > 1) {
         (void)printf(
-            "The nodes are their own store now: %u of the %u must run for a primary.\n",
+            "The nodes now replace the DCS: %u of the %u must be running for the cluster to have a "
+            "primary.\n",
             voters / 2 + 1, voters);
     }
     if (tree_get(job->made, "postgresql.use_pg_rewind") == NULL &&
         tree_get(job->over.config, "postgresql.use_pg_rewind") == NULL) {
-        (void)printf("A former primary will be rewound. To leave it as Patroni did, set "
+        (void)printf("A former primary will be rewound. To keep Patroni's behavior, set "
                      "use_pg_rewind to false.\n");
     }
     if (member_flag(job->over.config, "pause")) {
-        (void)printf("Patroni's pause does not come along. For a new one, run: " CTL_NAME
-                     " pause\n");
+        (void)printf(
+            "Patroni's pause is not carried over. To pause the cluster again, run: " CTL_NAME
+            " pause\n");
     }
 }
 
@@ -334,8 +336,7 @@ static enum status take_witness(struct adoption *job, const char *typed, struct 
     job->witness.witness = true;
     if (status == STATUS_OK && members->count >= PLAN_NODES_MAX) {
         return ERR(
-            err, INVALID, "a cluster has at most %d members, so leave out the witness",
-            PLAN_NODES_MAX);
+            err, INVALID, "a cluster has at most %d members, so omit the witness", PLAN_NODES_MAX);
     }
     for (const struct node *at = members->first; at != NULL && status == STATUS_OK; at = at->next) {
         struct plan_node member;
@@ -345,7 +346,7 @@ static enum status take_witness(struct adoption *job, const char *typed, struct 
             text_equal(member.address, job->witness.address)) {
             status =
                 ERR(err, INVALID,
-                    "%s: the witness needs a name and a machine of its own, and %s has this one",
+                    "%s: the witness needs its own name and machine, but this conflicts with %s",
                     typed, member.name);
         }
     }
@@ -363,11 +364,11 @@ static enum status choose_witness(struct adoption *job, const char *typed, struc
     if (tree_child(job->over.cluster, "members")->count != 2) {
         return STATUS_OK;
     }
-    (void)printf("This cluster has two nodes. Without Patroni's store both would have to run: the "
-                 "loss of the\n"
-                 "replica would stop the primary. So it needs a witness, which votes and runs no "
-                 "PostgreSQL.\n"
-                 "A machine of the store will do.\n");
+    (void)printf("This cluster has two nodes. Without Patroni's DCS, both would have to be "
+                 "running: losing the\n"
+                 "replica would stop the primary. It therefore needs a witness, which votes but "
+                 "does not run\n"
+                 "PostgreSQL. You can use one of the DCS machines.\n");
     while (prompt_is_terminal() &&
            prompt_text("Witness, as NAME=ADDRESS", "", answer, sizeof answer)) {
         if (take_witness(job, answer, err) == STATUS_OK) {
@@ -377,7 +378,7 @@ static enum status choose_witness(struct adoption *job, const char *typed, struc
     }
     return ERR(
         err, REFUSED,
-        "nothing was changed. Add --witness NAME=ADDRESS, or --witness none to take that risk");
+        "nothing was changed. Add --witness NAME=ADDRESS, or --witness none to accept that risk");
 }
 
 static int check_cluster(void *argument)
@@ -388,8 +389,8 @@ static int check_cluster(void *argument)
 
     if (leader == NULL || !text_equal(member_field(leader, "name"), job->over.name)) {
         return ctl_error(
-            "begin on the machine of the primary, which is %s",
-            leader == NULL ? "missing now" : member_field(leader, "name"));
+            "start on the primary, which is %s",
+            leader == NULL ? "currently missing" : member_field(leader, "name"));
     }
     if (adopt_check_schedules(job->over.cluster, &err) != STATUS_OK) {
         if (job->takes_over) {
@@ -435,8 +436,8 @@ static int hand_out(void *argument)
     const struct meeting_call call = {
         .command = command,
         .remark = lines,
-        .secret = "the password of the nodes",
-        .arrived = "has its settings",
+        .secret = "the password that the nodes share",
+        .arrived = "received its settings",
     };
     const char *settings = NULL;
     struct text remark;
@@ -457,7 +458,8 @@ static int hand_out(void *argument)
         command, sizeof command, "adopt %s%s%s--from", job->force ? "--force " : "",
         job->file == NULL ? "" : job->file, job->file == NULL ? "" : " ");
     text_init(&remark, lines, sizeof lines);
-    text_add(&remark, job->file == NULL ? "" : "Give each machine the path of its own file.\n");
+    text_add(
+        &remark, job->file == NULL ? "" : "On each machine, specify the path of its own file.\n");
     if (settings != NULL) {
         meeting_add(meeting, job->witness.name, job->witness.address, settings);
         text_addf(
@@ -479,11 +481,11 @@ static int await_witness(void *argument)
 
     while (job->takes_over && job->witness.witness &&
            place_knock(job->witness.address, port, WITNESS_MS) != 0) {
-        await_tell(&await, "Waiting for the daemon of %s.", job->witness.name);
+        await_tell(&await, "Waiting for the daemon on %s.", job->witness.name);
         if (!await_more(&await)) {
             return ctl_error(
-                "the daemon of the witness %s does not answer at port %u, so nothing was stopped. "
-                "Look at its log, and begin again",
+                "the daemon on the witness %s does not respond on port %u, so nothing was stopped. "
+                "Check its log, and start again",
                 job->witness.name, (unsigned)port);
         }
     }
@@ -500,7 +502,7 @@ static enum status keep(void *owner, char *text, struct err *err)
 
     if (status == STATUS_OK && tree_get(shared, "witness") != NULL) {
         return ERR(
-            err, INVALID, "this machine is to be the witness, so run " CTL_NAME " join here");
+            err, INVALID, "this machine is the designated witness, so run " CTL_NAME " join here");
     }
     if (status == STATUS_OK) {
         job->takes_over = job->takes_over || tree_get(shared, TAKE_OVER) != NULL;
@@ -531,8 +533,9 @@ static int take_over(void *argument)
     job->over.is_first = job->meeting.from == NULL;
     if (job->over.is_first && !job->takes_over) {
         (void)printf(
-            "Each node has its settings. Now let " PRODUCT_NAME
-            " take over. PostgreSQL keeps running:\n\n"
+            "All nodes are configured. Now let " PRODUCT_NAME
+            " take over. PostgreSQL keeps running:\n"
+            "\n"
             "    patronictl pause --wait                  on one machine\n"
             "    sudo systemctl disable --now %-11s on each machine\n"
             "    sudo systemctl enable --now " PRODUCT_NAME "      on each machine, first on %s\n"
@@ -599,7 +602,7 @@ static int wait_on(struct adoption *job)
         if (status == STATUS_REFUSED) {
             break; /* The meeting at which this machine got its settings still goes on. */
         }
-        await_tell(&await, "Waiting for the command at %s.", job->meeting.from);
+        await_tell(&await, "Waiting for the command on %s.", job->meeting.from);
     }
     job->over.operation.had_worker = false; /* One that has ended meanwhile may be repeated. */
     return operation_go_on(&job->over.operation);
@@ -614,7 +617,7 @@ static int go_on(struct adoption *job)
 
     if (!earlier->is_recalled && file_exists(earlier->log) && this_node_runs(ADOPT_STORE_DIR)) {
         (void)printf(
-            PRODUCT_NAME " has taken over on this machine already. The output of that is in %s\n",
+            PRODUCT_NAME " has already taken over on this machine. The output is in %s\n",
             earlier->log);
         return CTL_OK;
     }
@@ -638,7 +641,8 @@ static int go_on(struct adoption *job)
     }
     return job->takes_over || job->meeting.from != NULL
                ? operation_go_on(earlier)
-               : ctl_error("a take-over has begun on this machine. To go on, add --take-over");
+               : ctl_error(
+                     "a takeover is in progress on this machine. To continue, add --take-over");
 }
 
 int cmd_adopt(struct ctl *ctl, int argc, char **argv)
@@ -649,17 +653,17 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "from", 0, &job.meeting.from, "ADDRESS",
-            "the machine on which this command has shown a code"),
+            "the machine where this command printed a code"),
         OPTION_FLAG(
             "take-over", 0, &job.takes_over,
-            "stop Patroni and start " PRODUCT_NAME " when each machine has its settings"),
+            "stop Patroni and start " PRODUCT_NAME " once all machines are configured"),
         OPTION_VALUE(
             "witness", 0, &job.typed_witness, "NAME=ADDRESS",
-            "a further machine that only votes. Two nodes need one, or the word none"),
+            "an extra machine that only votes; two nodes require one, or \"none\""),
         OPTION_VALUE(
-            "raft-port", 0, &raft_port, "PORT", "where the nodes agree; default " NODES_RAFT_PORT),
+            "raft-port", 0, &raft_port, "PORT", "the port for Raft; default " NODES_RAFT_PORT),
         MEETING_OPTION(&job.meeting),
-        OPTION_FLAG("force", 0, &job.force, "go on although a login or another trial fails"),
+        OPTION_FLAG("force", 0, &job.force, "continue even if a login or another check fails"),
     };
     struct operation operation;
     int64_t port = 1;
@@ -671,12 +675,13 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
         return ctl_call_usage(&call, usage);
     }
     if (job.meeting.from != NULL && (job.typed_witness != NULL || raft_port != NULL)) {
-        return ctl_error("give --witness and --raft-port on the first machine, without --from");
+        return ctl_error("specify --witness and --raft-port on the first machine, without --from");
     }
     if (raft_port != NULL &&
         (!value_count(raft_port, &port) || port < 1 || port > UINT16_MAX || port == HANDOUT_PORT)) {
         return ctl_error(
-            "--raft-port %s: give a number from 1 to 65535, but not %d", raft_port, HANDOUT_PORT);
+            "--raft-port %s: specify a number from 1 to 65535, other than %d", raft_port,
+            HANDOUT_PORT);
     }
     job.ctl = job.over.ctl = ctl;
     job.file = call.words[0];

@@ -102,7 +102,7 @@ static enum status read_variables(struct patroni *patroni, struct err *err)
 
     if (length < 0) {
         return ERR(
-            err, IO, "could not read the variables of Patroni (process %ld): %s",
+            err, IO, "could not read the environment of Patroni (process %ld): %s",
             (long)patroni->pid, strerror(errno));
     }
     texts = malloc((size_t)length + 1);
@@ -172,7 +172,8 @@ enum status patroni_find(
     count = find_process(file, user, patroni);
     if (file == NULL && count != 1) {
         return ERR(
-            err, NOT_FOUND, "%s Patroni runs on this machine; give the path of its settings file",
+            err, NOT_FOUND,
+            "%s Patroni is running on this machine; specify the path of its settings file",
             count == 0 ? "no" : "more than one");
     }
     if (file != NULL && !text_copy(patroni->file, sizeof patroni->file, file)) {
@@ -181,7 +182,7 @@ enum status patroni_find(
     if (count == 0) {
         return getcwd(patroni->dir, sizeof patroni->dir) != NULL
                    ? STATUS_OK
-                   : ERR(err, IO, "could not find the present directory: %s", strerror(errno));
+                   : ERR(err, IO, "could not determine the current directory: %s", strerror(errno));
     }
     status = read_variables(patroni, err);
     if (status == STATUS_OK) {
@@ -201,12 +202,12 @@ enum status patroni_check_service(const struct patroni *patroni, struct err *err
         strstr(said, "not been booted") != NULL) {
         return ERR(
             err, NOT_FOUND,
-            "systemd does not run this Patroni, so it cannot stop it; leave out --take-over");
+            "this Patroni is not run by systemd, so this command cannot stop it; omit --take-over");
     }
     if (strstr(said, "KillMode=control-group") != NULL || strstr(said, "KillMode=mixed") != NULL) {
         return ERR(
             err, REFUSED,
-            "a stop of %s would end PostgreSQL too; give it KillMode=process with: sudo systemctl "
+            "stopping %s would also stop PostgreSQL; set KillMode=process with: sudo systemctl "
             "edit %s",
             patroni->service, patroni->service);
     }
@@ -220,8 +221,8 @@ enum status patroni_stop(const struct patroni *patroni, struct err *err)
     /* One that has ended has no command line any more, even if nobody has waited for it yet. */
     if (status == STATUS_OK && patroni->pid != 0 && read_proc(patroni->pid, "cmdline") > 0) {
         return ERR(
-            err, REFUSED, "%s has stopped, but Patroni (process %ld) still runs", patroni->service,
-            (long)patroni->pid);
+            err, REFUSED, "%s has stopped, but Patroni (process %ld) is still running",
+            patroni->service, (long)patroni->pid);
     }
     return status;
 }

@@ -75,7 +75,7 @@ static int pause_all(const struct take_over *step)
     struct err err;
 
     if (cluster_set_pause(ctl, true, &err) != STATUS_OK) {
-        return ctl_error("Patroni refuses to pause: %s", err.text);
+        return ctl_error("Patroni refused to pause: %s", err.text);
     }
     for (const struct node *at = tree_child(step->cluster, "members")->first; at != NULL;
          at = at->next) {
@@ -91,8 +91,8 @@ static int pause_all(const struct take_over *step)
     }
     return adopt_is_unchanged(&ctl->tree, step->cluster, step->config, cluster, config)
                ? CTL_OK
-               : ctl_error("the leader, the members or the configuration have changed meanwhile, "
-                           "so nothing was stopped; begin again");
+               : ctl_error("the leader, the members or the configuration changed in the meantime, "
+                           "so nothing was stopped; start again");
 }
 
 /* Any member may become the leader of a standby cluster. NULL: none serves yet. */
@@ -121,8 +121,8 @@ static int tell_no_leader(struct ctl *ctl)
                           : err.text;
 
     return ctl_error(
-        PRODUCT_NAME " has no leader yet, and PostgreSQL runs as before: %s. Its log says more: "
-                     "journalctl -u " PRODUCT_NAME,
+        PRODUCT_NAME " has no leader yet, and PostgreSQL keeps running as before: %s. For details, "
+                     "see its log: journalctl -u " PRODUCT_NAME,
         why);
 }
 
@@ -135,9 +135,8 @@ static void name_late(const struct take_over *step, uint64_t limit_ms)
          at = at->next) {
         if (!await_heard(&await, at, HEARD_DAEMON)) {
             (void)printf(
-                PRODUCT_NAME
-                " does not run on %s yet. If the command has ended there, run it there "
-                "again: it goes on.\n",
+                PRODUCT_NAME " is not running on %s yet. If the command has exited there, run it "
+                             "there again to continue.\n",
                 member_field(at, "name"));
         }
     }
@@ -163,8 +162,8 @@ static int check_still_paused(const struct take_over *step)
         if (heard == HEARD_PATRONI ||
             (heard == HEARD_PAUSE && cluster_health(step->ctl, at, "/primary") == 200)) {
             (void)ctl_error(
-                "Patroni has gone on at %s, so nothing was started here. Let this machine follow "
-                "it, and begin again: sudo systemctl enable --now %s",
+                "Patroni resumed on %s, so nothing was started here. Start Patroni on this machine "
+                "too, and then start over: sudo systemctl enable --now %s",
                 member_field(at, "name"), step->patroni.service);
             return OPERATION_STUCK;
         }
@@ -196,7 +195,7 @@ static int resume_patroni(void *argument)
         cluster_set_pause(step->ctl, false, &err) != STATUS_OK) {
         return ctl_error("%s. Patroni may still be paused; run: patronictl resume", err.text);
     }
-    (void)printf("Patroni goes on as before.\n");
+    (void)printf("Patroni continues as before.\n");
     return CTL_OK;
 }
 
@@ -220,8 +219,9 @@ static int await_first(void *argument)
         return ctl_error("Patroni has no leader, so nothing was stopped here");
     }
     (void)printf(
-        "This machine waits until " PRODUCT_NAME " runs on %s, which is when each machine has its "
-        "settings. If the command has ended there, run it there again.\n",
+        "This machine waits until " PRODUCT_NAME
+        " is running on %s, which happens once all machines are configured. If the command has "
+        "exited there, run it there again.\n",
         first);
     while (!await_heard(&await, member_find_leader(step->cluster), HEARD_DAEMON)) {
         if (member_flag(step->config, "pause") || listen_here(step) != HEARD_PAUSE) {
@@ -273,17 +273,17 @@ static int await_leader(void *argument)
     /* To the second: the two write the rest in different ways. */
     is_same =
         strlen(before) >= SECONDS_LENGTH && strncmp(before, started_at(step), SECONDS_LENGTH) == 0;
-    (void)printf(PRODUCT_NAME " has taken over, and %s leads.", leader);
+    (void)printf(PRODUCT_NAME " has taken over, and %s is the leader.", leader);
     if (before[0] != '\0') {
         (void)printf(
-            " Health checks had no leader for %.1f s%s.",
+            " Health checks saw no leader for %.1f s%s.",
             (double)(clock_boot_ms() - step->stopped_ms) / 1000,
             is_same ? ", and PostgreSQL was not restarted" : "");
     }
     (void)printf("\n");
     name_late(step, LATE_MS);
     (void)printf("Run " CTL_NAME
-                 " list. When all members stream, you can switch off Patroni's store.\n");
+                 " list. When all members are streaming, you can shut down Patroni's DCS.\n");
     return CTL_OK;
 }
 

@@ -51,22 +51,21 @@ static void try_ports(struct trying *run)
         int error;
 
         if (!place_find_address(partner->host, address, sizeof address)) {
-            tell(run, true, "this machine does not know the host \"%s\"", partner->host);
+            tell(run, true, "could not resolve host \"%s\" on this machine", partner->host);
             continue;
         }
         error = place_knock(address, partner->port, KNOCK_MS);
         if (error != 0 && error != ECONNREFUSED) {
             tell(
                 run, true,
-                "port %u of %s: %s. The nodes agree through this port, so let it through the "
-                "firewalls",
+                "port %u of %s: %s. The nodes use this port for Raft, so open it in the firewalls",
                 (unsigned)partner->port, partner->host, strerror(error));
             firewall_advise_other(firewall_of_error(error), partner->host, partner->port, "");
         }
     }
     if (!run->trial->frees_raft_port && settle_is_port_used(&raft->bind_addr)) {
         tell(
-            run, true, "port %u of this machine is in use. Begin again with another --raft-port",
+            run, true, "port %u is in use on this machine. Start again with another --raft-port",
             (unsigned)raft->bind_addr.port);
     }
 }
@@ -95,7 +94,7 @@ static enum sql_failure log_in(
 static void try_own_server(struct trying *run)
 {
     const struct conf_user *user = &run->trial->postgresql->superuser;
-    struct err why = {.text = "it listens on no socket and no address"};
+    struct err why = {.text = "it does not listen on any socket or address"};
     enum sql_failure failure = SQL_FAILURE_REFUSED;
     struct postmaster own;
 
@@ -114,7 +113,7 @@ static void try_own_server(struct trying *run)
     }
     tell(
         run, failure != SQL_FAILURE_STARTING,
-        "\"%s\" cannot log in at PostgreSQL of this machine: %s. Check "
+        "\"%s\" cannot log in to PostgreSQL on this machine: %s. Check "
         "postgresql.authentication.superuser, pg_hba, and where PostgreSQL listens",
         user->username, why.text);
 }
@@ -123,7 +122,7 @@ static const char *fate_without_rewind(const struct conf_postgresql *postgresql)
 {
     return postgresql->remove_data_directory_on_rewind_failure ||
                    postgresql->remove_data_directory_on_diverged_timelines
-               ? "is copied anew"
+               ? "is cloned again"
                : "stays down until you run reinit";
 }
 
@@ -140,7 +139,7 @@ static void try_server(
     if (failure != SQL_FAILURE_NONE) {
         tell(
             run, is_source || (failure == SQL_FAILURE_AUTH && same_lines),
-            "this node could not follow %s: %s. Look at pg_hba there, and at "
+            "this node would not be able to replicate from %s: %s. Check pg_hba there, and "
             "postgresql.authentication.replication here",
             name, why.text);
     } else if (
@@ -148,8 +147,9 @@ static void try_server(
         log_in(run, host, port, &postgresql->rewind_user, &why) != SQL_FAILURE_NONE) {
         tell(
             run, false,
-            "pg_rewind cannot log in at %s, so after a failover a former primary here %s: %s", name,
-            fate_without_rewind(postgresql), why.text);
+            "pg_rewind cannot log in to %s, so after a failover a former primary on this node %s: "
+            "%s",
+            name, fate_without_rewind(postgresql), why.text);
     }
 }
 
@@ -229,9 +229,10 @@ static void look_at_commands(struct trying *run)
             tree_path(walk.node, path);
             tell(
                 run, true,
-                "%s uses sudo, which does not work in the sandbox of the service. Copy "
-                "/usr/share/doc/" PRODUCT_NAME "/examples/without-sandbox.conf into "
-                "/etc/systemd/system/" PRODUCT_NAME ".service.d, and run systemctl daemon-reload",
+                "%s uses sudo, which does not work in the service's sandbox. Copy "
+                "/usr/share/doc/" PRODUCT_NAME
+                "/examples/without-sandbox.conf into /etc/systemd/system/" PRODUCT_NAME
+                ".service.d, and run systemctl daemon-reload",
                 path);
         }
     }
@@ -271,8 +272,7 @@ bool trial_passes(const struct adopt_trial *trial)
     }
     if (info.st_uid != trial->user->uid) {
         tell(
-            &run, true, "%s does not belong to the user postgres, as which the service runs",
-            data_dir);
+            &run, true, "%s is not owned by postgres, the user that the service runs as", data_dir);
         return false;
     }
     try_ports(&run);
