@@ -25,7 +25,7 @@ static struct sql_pq *dial(
         return NULL;
     }
     if (!text_starts_with(line, POOLER_USERS_BEGIN)) {
-        (void)ERR(err, CORRUPT, "%s is not as the daemon writes it", path);
+        (void)ERR(err, CORRUPT, "%s is not in the format that the daemon writes", path);
         return NULL;
     }
     text_copy_cut(password, sizeof password, &line[strlen(POOLER_USERS_BEGIN)]);

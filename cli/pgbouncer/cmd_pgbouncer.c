@@ -20,7 +20,7 @@
 #include "pgctl/pgbouncer/port_file_sys.h"
 
 #define HOLD_SECONDS "10"
-#define WAYS         "Then run this command again, or take it back with `pgbouncer disable`"
+#define WAYS         "Then run this command again, or undo it with `pgbouncer disable`"
 
 /* --- The settings of this node --- */
 
@@ -126,11 +126,12 @@ static int look_at_settings(void *argument)
     struct err err;
 
     if (job->enables && job->node.file.conf.witness) {
-        return ctl_error("a witness gets no PgBouncer; run this on the nodes with PostgreSQL");
+        return ctl_error(
+            "a witness does not run PgBouncer; run this command on the nodes that run PostgreSQL");
     }
     if (job->enables && key != NULL) {
         return ctl_error(
-            "%s: pgbouncer.%s is meant for a PgBouncer of your own; remove that key",
+            "%s: pgbouncer.%s is only for a PgBouncer that you manage yourself; remove that key",
             job->node.path, key);
     }
     if (plan_settings(job, &file, &err) != STATUS_OK ||
@@ -185,7 +186,7 @@ static int restart_daemon(void *argument)
 
     if (!is_done && this_node_runs(job->node.file.conf.raft.data_dir) &&
         run_program(arguments, output, sizeof output) != 0) {
-        return ctl_error("the daemon does not take its new settings: %s", output);
+        return ctl_error("the daemon did not accept its new settings: %s", output);
     }
     return job->is_local || pooling_read_config(job, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
@@ -204,15 +205,17 @@ static int look_for_cluster(void *argument)
     }
     if (!this_node_runs(conf->raft.data_dir)) {
         (void)printf(
-            "No daemon runs here, so the cluster's configuration stays. If %s is still a member, "
-            "run this command again when its daemon runs.\n",
+            "No daemon is running here, so the cluster's configuration was not changed. If %s is "
+            "still a member, run this command again when its daemon is running.\n",
             conf->name);
         job->is_local = true;
     } else if (
         ctl_cluster(job->ctl, NULL, &job->cluster, &err) == STATUS_OK &&
         member_first(job->cluster, "members") != NULL &&
         member_find(job->cluster, conf->name) == NULL) {
-        (void)printf("%s is no member of the cluster, whose configuration stays.\n", conf->name);
+        (void)printf(
+            "%s is not a member of the cluster, so the cluster's configuration was not changed.\n",
+            conf->name);
         job->is_local = true;
     }
     return job->is_local ? CTL_OK : pooling_look_at_cluster(job);
@@ -248,9 +251,10 @@ static int await_rules(void *argument)
         if (try_member(job, member_find_leader(job->cluster), &err) == STATUS_OK) {
             return ctl_error("the daemon has not written PgBouncer's files; see `list`. " WAYS);
         }
-        (void)printf("The pg_hba of each node must let these logins in:\n");
+        (void)printf("pg_hba on each node must allow these logins:\n");
         pooling_print_lines(job, POOLER_DATABASE " " POOLER_ROLE);
-        return ctl_error("the primary does not let " POOLER_ROLE " in: %s. " WAYS, err.text);
+        return ctl_error(
+            "the primary does not allow " POOLER_ROLE " to log in: %s. " WAYS, err.text);
     }
     return CTL_OK;
 }
@@ -263,7 +267,7 @@ static void try_replicas(const struct pooling *job)
     for (const struct node *at = member_first(job->cluster, "members"); at != NULL; at = at->next) {
         if (!member_is_witness(at) && try_member(job, at, &err) != STATUS_OK) {
             (void)printf(
-                "Warning: this PgBouncer would not get in if %s were the primary now: %s\n",
+                "Warning: this PgBouncer could not log in if %s were the primary now: %s\n",
                 member_field(at, "name"), err.text);
         }
     }
@@ -281,7 +285,7 @@ static int log_in(void *argument)
         await_tell(&await, "Waiting for a login through PgBouncer: %s", err.text);
         if (!await_more(&await)) {
             return ctl_error(
-                "a login through PgBouncer fails: %s. See `journalctl -u pgbouncer`. " WAYS,
+                "a login through PgBouncer failed: %s. See `journalctl -u pgbouncer`. " WAYS,
                 err.text);
         }
     }
@@ -289,17 +293,17 @@ static int log_in(void *argument)
         await_tell(&await, "Waiting until the watcher opens the port.");
         if (!await_more(&await)) {
             return ctl_error(
-                "the port of PgBouncer stays closed, because %s. See `journalctl "
+                "PgBouncer's port is still closed, because %s. See `journalctl "
                 "-u " POOLER_WATCH_UNIT "`",
                 why);
         }
     }
     try_replicas(job);
-    (void)printf("PostgreSQL sees its clients come from the nodes. Unless pg_hba lets them in from "
-                 "there, add:\n");
+    (void)printf("PostgreSQL sees PgBouncer's clients as connecting from the nodes. If pg_hba does "
+                 "not allow that yet, add:\n");
     pooling_print_lines(job, "DATABASE ROLE");
     (void)printf(
-        "PgBouncer runs on %s, and a login through it has reached the primary. Open port %d to "
+        "PgBouncer is running on %s, and a login through it reached the primary. Open port %d to "
         "clients.\n",
         conf->name, (int)conf->pgbouncer.port);
     return CTL_OK;
@@ -365,12 +369,12 @@ static int run(struct pooling *job, bool only_checks)
         return status;
     }
     if (only_checks) {
-        (void)printf("The checks have passed.\n");
+        (void)printf("The checks passed.\n");
     }
     if (!job->has_changed) {
         (void)printf("Nothing was changed.\n");
     } else if (!job->enables) {
-        (void)printf("PgBouncer on this node is as it was before `pgbouncer enable`.\n");
+        (void)printf("PgBouncer on this node is back to its state before `pgbouncer enable`.\n");
     }
     return CTL_OK;
 }
@@ -395,10 +399,10 @@ int cmd_pgbouncer(struct ctl *ctl, int argc, char **argv)
     struct pooling job = {.ctl = ctl};
     bool only_checks = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG("check", 0, &only_checks, "only look whether it can be done"),
+        OPTION_FLAG("check", 0, &only_checks, "only check whether it can be done"),
         OPTION_FLAG(
             "force", 0, &job.force,
-            "enable: go on even if pgbouncer.ini is in use, or max_connections is too small"),
+            "enable: continue even if pgbouncer.ini is in use or max_connections is too low"),
         OPTION_FLAG("local", 0, &job.is_local, NULL), /* For the removal of the package. */
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));

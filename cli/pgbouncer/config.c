@@ -135,7 +135,8 @@ static enum status edit(
         return STATUS_OK;
     }
     if (old != NULL && old->kind != NODE_LIST) {
-        return ERR(err, INVALID, NODES_KEY " is no list; make it one with `edit-config`");
+        return ERR(
+            err, INVALID, NODES_KEY " is not a list; change it to a list with `edit-config`");
     }
     for (const struct node *at = old == NULL ? NULL : old->first; at != NULL; at = at->next) {
         const char *name = node_text(at);
@@ -200,7 +201,7 @@ int pooling_finish_config(void *argument)
         }
         if (must_go && !await_more(&await)) {
             return ctl_error("the primary has not dropped the role " POOLER_ROLE
-                             "; `list` says why. Then run this command again");
+                             "; `list` shows why. Fix that, and run this command again");
         }
     }
     job->has_changed = true;

@@ -94,16 +94,16 @@ static void tell(void *owner, const struct pooler_reject *reject)
     if (reject->hidden.number == 0) {
         text_add(out, "PgBouncer will reject all clients that ");
         add_line(out, &reject->line);
-        text_addf(out, " may match, because it cannot follow %s\n", reject->what);
+        text_addf(out, " may match, because it does not support %s\n", reject->what);
         return;
     }
     text_add(out, "Warning: PgBouncer will reject clients that ");
     add_line(out, &reject->hidden);
-    text_addf(out, " admits, because it cannot follow %s in ", reject->what);
+    text_addf(out, " allows, because it does not support %s in ", reject->what);
     add_line(out, &reject->line);
     text_add(
-        out, ". Write that line with plain names and a network in numbers, or move it below the "
-             "other one if that admits nobody who must stay out\n");
+        out, ". Rewrite that line with plain names and a numeric network, or move it below the "
+             "other line if that allows no unwanted clients\n");
 }
 
 void pooling_tell_hba_effects(

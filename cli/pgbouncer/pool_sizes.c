@@ -99,17 +99,18 @@ void pool_sizes_tell(const struct pool_demand *demand, const char *own_ini, stru
         out, "PgBouncer opens up to %" PRIu64 " connections to each database from this node",
         sizes.pool);
     if (demand->has_own_sizes) {
-        text_addf(out, ", unless your sizes in %s say otherwise.\n", own_ini);
+        text_addf(out, ", unless your pool sizes in %s override that.\n", own_ini);
         return;
     }
     if (sizes.reserve > 0) {
         text_addf(
             out,
-            ", and up to %" PRIu64 " to one whose clients wait.\n"
+            ", and up to %" PRIu64 " to a database whose clients are waiting.\n"
             "All %" PRIu64 " databases can be busy through one node. If they were busy through all "
-            "nodes at once, they would ask for %" PRIu64 " connections, and PostgreSQL has %" PRIu64
-            ". If you spread clients over the nodes, put "
-            "reserve_pool_size = 0 into %s, and run this command again",
+                           "nodes at once, they would need %" PRIu64
+            " connections, and PostgreSQL allows %" PRIu64
+            ". If you spread clients over the nodes, set reserve_pool_size = 0 in %s, and run this "
+            "command again",
             most, demand->databases, most * demand->databases * demand->nodes,
             demand->max_connections, own_ini);
     }
@@ -117,9 +118,10 @@ void pool_sizes_tell(const struct pool_demand *demand, const char *own_ini, stru
     if (sizes.pool < SMALL_POOL) {
         text_addf(
             out,
-            "Warning: pools of %" PRIu64 " are small, because max_connections is %" PRIu64
-            ". For pools of at least %d, run `" CTL_NAME " edit-config -p max_connections=%" PRIu64
-            "` and `" CTL_NAME " restart --pending`, and then this command again on each node.\n",
+            "Warning: the pool size is only %" PRIu64 ", because max_connections is %" PRIu64
+            ". For a pool size of at least %d, run `" CTL_NAME
+            " edit-config -p max_connections=%" PRIu64 "` and `" CTL_NAME
+            " restart --pending`, and then run this command again on each node.\n",
             sizes.pool, demand->max_connections, SMALL_POOL, find_enough(demand));
     }
 }

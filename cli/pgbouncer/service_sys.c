@@ -22,7 +22,7 @@
 #define WAS_DISABLED "# The unit was disabled before.\n"
 #define WAS_RUNNING  "# It ran before, all the same.\n"
 #define WAS_STOPPED  "# It was enabled before, and did not run.\n"
-#define BY_HAND      "docs/pgbouncer.md says how to set PgBouncer up by hand"
+#define BY_HAND      "docs/pgbouncer.md explains how to set up PgBouncer manually"
 #define FILE_SIZE    16384
 #define FIRST_MINOR  24
 
@@ -91,16 +91,16 @@ static int check_version(const struct layout *layout)
 
     if (run_program(arguments, output, sizeof output) != 0 || !text_starts_with(output, name)) {
         return ctl_error(
-            "%s does not run; install the package pgbouncer: sudo %s install pgbouncer",
+            "could not run %s; install the package pgbouncer: sudo %s install pgbouncer",
             layout->pgbouncer_program, layout->installer);
     }
     output[strcspn(output, "\n")] = '\0';
     major = strtoul(&output[strlen(name)], &end, 10);
     if (major < 2 && (*end != '.' || strtoul(&end[1], NULL, 10) < FIRST_MINOR)) {
         return ctl_error(
-            "this is %s, and the command needs 1.24 or later. Add PostgreSQL's own repository "
-            "(PGDG), which has it, and run `sudo %s install pgbouncer`. Before 1.21 a client can "
-            "run another client's prepared statement",
+            "%s is installed, but this command requires 1.24 or later. Add the PostgreSQL package "
+            "repository (PGDG), and run `sudo %s install pgbouncer`. Before 1.21, a client can run "
+            "another client's prepared statement",
             output, layout->installer);
     }
     return CTL_OK;
@@ -136,8 +136,8 @@ static int check_unused(void)
     }
     if (is_used) {
         return ctl_error(POOLING_PACKAGE_INI
-                         " has databases of yours. With --force that file stays, but "
-                         "PgBouncer restarts without it, which ends its sessions");
+                         " defines your own databases. With --force that file is kept, but "
+                         "PgBouncer restarts without it, which disconnects its clients");
     }
     return CTL_OK;
 }
@@ -152,13 +152,13 @@ static int check_unit(const struct layout *layout)
     }
     if (!text_equal(show("User", user), LAYOUT_USER) && !text_equal(user, layout->pgbouncer_user)) {
         return ctl_error(
-            UNIT " runs as %s, and not as %s, as in its package. `systemctl cat pgbouncer` shows "
-                 "what sets User; " BY_HAND,
+            UNIT " runs as %s, not as %s as in its package. `systemctl cat pgbouncer` shows what "
+                 "sets User; " BY_HAND,
             user[0] == '\0' ? "root" : user, layout->pgbouncer_user);
     }
     if (unit_has("Type", "forking")) {
-        return ctl_error(UNIT " has Type=forking, but PgBouncer is to stay in the foreground, as "
-                              "in its package. `systemctl cat pgbouncer` shows what sets Type");
+        return ctl_error(UNIT " has Type=forking, but PgBouncer must stay in the foreground, as in "
+                              "its package. `systemctl cat pgbouncer` shows what sets Type");
     }
     return CTL_OK;
 }
@@ -173,8 +173,8 @@ static int work_try_reading(void *argument)
     (void)argument;
     if (closed != NULL && errno == EACCES) {
         return ctl_error(
-            "PgBouncer is to run as " LAYOUT_USER ", who may not read %s; give that user or its "
-            "group the right to",
+            "PgBouncer will run as " LAYOUT_USER
+            ", which cannot read %s; grant read access to that user or its group",
             closed);
     }
     return CTL_OK;
@@ -195,8 +195,9 @@ static int check_local_ini(void)
 
     if (local_ini_find_heading(POOLER_LOCAL_INI, place)) {
         return ctl_error(
-            "%s repeats the heading [pgbouncer], at which PgBouncer would reset all settings and "
-            "refuse every login. Delete that line, and keep its settings above any other heading",
+            "%s repeats the section header [pgbouncer], which would make PgBouncer reset all "
+            "settings and refuse every login. Delete that line, and keep its settings above any "
+            "other section header",
             place);
     }
     return CTL_OK;
@@ -209,14 +210,14 @@ int pooling_look_at_machine(void *argument)
     const uint16_t port = (uint16_t)job->node.file.conf.pgbouncer.port;
 
     if (geteuid() != 0) {
-        return ctl_error("this command changes a unit of systemd; run it with sudo");
+        return ctl_error("this command changes a systemd unit; run it with sudo");
     }
     if (job->enables && check_version(job->layout) != CTL_OK) {
         return CTL_FAILED;
     }
     for (size_t i = 0; i < ARRAY_SIZE(ours); i++) {
         if (file_exists(ours[i]) && !file_has(ours[i], MADE_BY)) {
-            return ctl_error("%s was not made by this command; give it another name", ours[i]);
+            return ctl_error("%s was not created by this command; rename it", ours[i]);
         }
     }
     if (!job->enables) {
@@ -228,7 +229,8 @@ int pooling_look_at_machine(void *argument)
     }
     if (unit_has("MainPID", "0") && place_knock("127.0.0.1", port, 1000) == 0) {
         return ctl_error(
-            "another program listens at port %u; stop it, or set pgbouncer.port", (unsigned)port);
+            "another program is listening on port %u; stop it, or set pgbouncer.port",
+            (unsigned)port);
     }
     return job->force || file_exists(DROP_IN) ? CTL_OK : check_unused();
 }
@@ -317,7 +319,7 @@ int pooling_start(void *argument)
         return ctl_fail(&err);
     }
     if (!runs_with_our_file()) {
-        return ctl_error("PgBouncer does not run with " POOLING_INI
+        return ctl_error("PgBouncer is not running with " POOLING_INI
                          "; `systemctl cat pgbouncer` shows what else sets ExecStart");
     }
     return CTL_OK;

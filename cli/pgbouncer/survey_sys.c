@@ -120,7 +120,8 @@ static enum status ask(struct survey *survey, struct err *err)
     if (survey->answer.err.text[0] != '\0') {
         return ERR(
             err, REFUSED,
-            "this node's PostgreSQL must run, and have the database " POOLER_DATABASE ": %s",
+            "PostgreSQL must be running on this node, and have the database " POOLER_DATABASE
+            ": %s",
             survey->answer.err.text);
     }
     return STATUS_OK;
@@ -172,7 +173,8 @@ int pooling_look_at_cluster(void *argument)
         return ctl_error("%s is not a member of the cluster yet; wait until `list` shows it", name);
     }
     if (member_find_leader(job->cluster) == NULL) {
-        return ctl_error("the cluster has no primary; run this again when `list` shows one");
+        return ctl_error(
+            "the cluster has no primary; run this command again when `list` shows one");
     }
     if (cluster_check_heard(job->ctl, false, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -203,7 +205,7 @@ static int choose_sizes(struct pooling *job, const struct survey *survey)
     job->sizes = pool_sizes_choose(&demand);
     if (!job->sizes.fits && !job->force) {
         return ctl_error(
-            "max_connections has no room for a pool for each of %llu databases on each of %llu "
+            "max_connections is too low for a pool for each of %llu databases on each of %llu "
             "nodes; raise it, or add --force if only some of them use PgBouncer",
             (unsigned long long)demand.databases, (unsigned long long)demand.nodes);
     }
@@ -222,7 +224,7 @@ static void name_lacking_lines(const struct pooling *job)
 static void print_reject(void *owner, uint32_t line, const char *what)
 {
     (void)printf(
-        "PgBouncer rejects all clients that line %u of %s may match, because it cannot follow "
+        "PgBouncer rejects all clients that line %u of %s may match, because it does not support "
         "%s.\n",
         line, (const char *)owner, what);
 }
@@ -231,9 +233,9 @@ static void print_hidden(void *owner, const struct pooler_reject *reject)
 {
     if (reject->hidden.number != 0) {
         (void)printf(
-            "Warning: so it rejects clients that line %u of %s admits. Write line %u with plain "
-            "names and a network in numbers, or move line %u above it if that admits nobody who "
-            "must stay out.\n",
+            "Warning: it therefore rejects clients that line %u of %s allows. Rewrite line %u with "
+            "plain names and a numeric network, or move line %u above it if that allows no "
+            "unwanted clients.\n",
             reject->hidden.number, (const char *)owner, reject->line.number, reject->hidden.number);
     }
 }
@@ -299,13 +301,13 @@ int pooling_look_at_server(void *argument)
         return ctl_fail(&err);
     }
     if (!is_true(&survey, COLUMN_HAS_SECRET)) {
-        return ctl_error("the password of PgBouncer's role follows from that of the replication "
-                         "role, which has none; give it one with ALTER ROLE");
+        return ctl_error("the password of PgBouncer's role is derived from the replication role's "
+                         "password, which is not set; set one with ALTER ROLE");
     }
     if (!is_true(&survey, COLUMN_HAS_ROLE) &&
         member_has_role(member_find_leader(job->cluster), "standby-leader")) {
-        return ctl_error("a standby cluster cannot make the role " POOLER_ROLE "; first run this "
-                         "command on a node of the cluster that it follows");
+        return ctl_error("a standby cluster cannot create the role " POOLER_ROLE
+                         "; first run this command on a node of the cluster that it follows");
     }
     take_path(job, survey.answer.cells[COLUMN_CERTIFICATE], job->certificate);
     take_path(job, survey.answer.cells[COLUMN_KEY], job->key);

@@ -61,7 +61,8 @@ static enum status fill_reading(const char *path, struct reading *reading, struc
     }
     if (conf->directory == NULL || conf->hosts == NULL || conf->hosts->first == NULL ||
         conf->databases_file == NULL) {
-        return ERR(err, INVALID, "the settings lack the keys that `pgbouncer enable` writes");
+        return ERR(
+            err, INVALID, "the keys that `pgbouncer enable` writes are missing from the settings");
     }
     this_node_apply(&reading->node, this_node_stored_config(&reading->node, &reading->ctl->tree));
     return STATUS_OK;
@@ -116,7 +117,7 @@ static void end_pgbouncer(struct loop *loop)
     loop->is_verified = false;
     loop->has_ended_it = pid != 0;
     if (pid != 0 && kill(pid, SIGQUIT) != 0 && errno != ESRCH) {
-        log_error("could not end PgBouncer: %s", strerror(errno));
+        log_error("could not terminate PgBouncer: %s", strerror(errno));
     }
     while (pid != 0 && kill(pid, 0) == 0) {
         if (time_since(clock_boot_ms(), begun_ms) >= END_MS) {
@@ -139,8 +140,9 @@ static void verify_port(struct loop *loop)
         return;
     }
     if (loop->has_ended_it || watch_find_process(&loop->watcher) == 0) {
-        log_error("PgBouncer does not follow " POOLER_PORT_FILE "; remove listen_addr from your "
-                  "own settings of it, and run `pgbouncer enable`");
+        log_error(
+            "PgBouncer ignores " POOLER_PORT_FILE
+            "; remove listen_addr from your own PgBouncer settings, and run `pgbouncer enable`");
     } else {
         end_pgbouncer(loop);
     }
@@ -152,18 +154,19 @@ static void print_why(
     const char *host = watcher->server.host;
 
     if (look->way == WATCH_WAY_HANGS) {
-        text_print(why, PORT_FILE_WHY_SIZE, "it did not answer");
+        text_print(why, PORT_FILE_WHY_SIZE, "it did not respond");
     } else if (look->leader == WATCH_LEADER_UNKNOWN) {
         text_print(why, PORT_FILE_WHY_SIZE, "this node was cut off from the others");
     } else if (look->leader == WATCH_LEADER_ELSEWHERE) {
         text_print(
-            why, PORT_FILE_WHY_SIZE, "it led to %s while %s was the leader", host, watcher->leader);
+            why, PORT_FILE_WHY_SIZE, "it pointed to %s while %s was the leader", host,
+            watcher->leader);
     } else if (look->way == WATCH_WAY_READS) {
-        text_print(why, PORT_FILE_WHY_SIZE, "it led to a read-only server");
+        text_print(why, PORT_FILE_WHY_SIZE, "it pointed to a read-only server");
     } else {
         text_print(
             why, PORT_FILE_WHY_SIZE, "it could not %s the leader %s: %s",
-            look->way == WATCH_WAY_REFUSED ? "log in at" : "reach", watcher->leader,
+            look->way == WATCH_WAY_REFUSED ? "log in to" : "reach", watcher->leader,
             watcher->trouble.text);
     }
 }
@@ -175,13 +178,13 @@ static void act(struct loop *loop, const struct watch_look *look, bool closes)
 
     print_why(&loop->watcher, look, why);
     if ((closes ? port_file_close(why, &err) : port_file_open(&err)) != STATUS_OK) {
-        tell(loop, "the port of PgBouncer stays as it is", &err);
+        tell(loop, "could not open or close PgBouncer's port", &err);
         return;
     }
     if (closes) {
-        log_warning("PgBouncer ends its clients and closes its port, because %s", why);
+        log_warning("PgBouncer disconnects its clients and closes its port, because %s", why);
     } else {
-        log_info("PgBouncer opens its port again, because it reaches the leader");
+        log_info("PgBouncer opens its port again, because it can reach the leader");
     }
     loop->watch.is_closed = closes;
     loop->closed_ms = clock_boot_ms();
@@ -197,7 +200,7 @@ static void take_turn(struct loop *loop)
     struct err err;
 
     if (follow_settings(loop, &err) != STATUS_OK) {
-        tell(loop, "the watcher keeps its last settings", &err);
+        tell(loop, "the watcher keeps its previous settings", &err);
     }
     verify_port(loop);
     look.way = watch_look_at_way(&loop->watcher, loop->watch.is_closed);

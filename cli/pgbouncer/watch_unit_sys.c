@@ -25,7 +25,7 @@ static int work_make_port_file(void *argument)
 
     (void)argument;
     if (fd == -1) {
-        return ctl_error("could not make " POOLER_PORT_FILE ": %s", strerror(errno));
+        return ctl_error("could not create " POOLER_PORT_FILE ": %s", strerror(errno));
     }
     (void)close(fd);
     return CTL_OK;
@@ -72,7 +72,8 @@ static enum status find_path(const char *given, char path[PATH_MAX], struct err 
     if (strpbrk(path, "\"'\\%$\n") != NULL) {
         return ERR(
             err, INVALID,
-            "the path \"%s\" has a character that systemd would change; give the file a plain one",
+            "the path \"%s\" contains a character that is special to systemd; use a path without "
+            "it",
             path);
     }
     return STATUS_OK;
@@ -133,8 +134,8 @@ int pooling_start_watcher(void *argument)
     while (!port_file_has_watcher()) {
         if (!await_more(&await)) {
             return ctl_error(
-                "the watcher of PgBouncer does not start; `journalctl -u " POOLER_WATCH_UNIT
-                "` says why. Then run this command again");
+                "the PgBouncer watcher did not start; `journalctl -u " POOLER_WATCH_UNIT
+                "` shows why. Fix that, and run this command again");
         }
     }
     return CTL_OK;

@@ -171,7 +171,7 @@ static enum status read_server(struct watcher *watcher, struct err *err)
 
     if (status == STATUS_OK &&
         (at == NULL || sscanf(at, " = host=%255s port=%7s", server->host, server->port) != 2)) {
-        status = ERR(err, CORRUPT, "%s is not as the daemon writes it", path);
+        status = ERR(err, CORRUPT, "%s is not in the format that the daemon writes", path);
     }
     free(text);
     return status;
@@ -233,7 +233,7 @@ enum watch_way watch_look_at_server(
         address = error == 0 ? found.addresses[i] : NULL;
     }
     if (address == NULL) {
-        (void)ERR(err, IO, "%s", error == 0 ? "its name is not found" : strerror(error));
+        (void)ERR(err, IO, "%s", error == 0 ? "could not resolve its host name" : strerror(error));
         return error == ETIMEDOUT ? WATCH_WAY_SILENT : WATCH_WAY_UNREACHED;
     }
     session = pooler_dial_server(
