@@ -10,7 +10,7 @@
 static enum status read_name(struct rotation *rotation, const char *name, struct err *err)
 {
     if (rotation->meeting.from != NULL) {
-        return ERR(err, INVALID, "the first node chooses the secrets; name none with --from");
+        return ERR(err, INVALID, "the first node chooses the secrets; do not list any with --from");
     }
     for (size_t id = 0; id < SECRET_COUNT; id++) {
         if (text_equal(secret_kinds[id].name, name)) {
@@ -20,8 +20,8 @@ static enum status read_name(struct rotation *rotation, const char *name, struct
     }
     return ERR(
         err, INVALID,
-        "\"%s\" is none of superuser, replication, rewind, api and raft. docs/tls.md says how to "
-        "replace the certificate authority",
+        "\"%s\" is not one of superuser, replication, rewind, api and raft. To replace the "
+        "certificate authority, see docs/tls.md",
         name);
 }
 
@@ -51,7 +51,7 @@ static enum status load_node(struct secret_job *secrets, struct err *err)
     node->path = daemon->path;
     if (conf_load(&node->file, node->path, daemon->environment, CONF_CHECK_START, &problems) !=
         STATUS_OK) {
-        return ERR(err, INVALID, "the settings have errors; `" CTL_NAME " check` names them");
+        return ERR(err, INVALID, "the settings have errors; `" CTL_NAME " check` lists them");
     }
     node->postgresql = node->file.conf.postgresql;
     if (ctl_get_config(secrets->ctl, &config, NULL, &silent) == STATUS_OK) {
@@ -69,17 +69,17 @@ int cmd_secrets(struct ctl *ctl, int argc, char **argv)
     const char *password_file = NULL;
     const struct options_spec specs[] = {
         OPTION_VALUE(
-            "from", 0, &meeting->from, "ADDRESS", "rotate: take part in what this node has begun"),
+            "from", 0, &meeting->from, "ADDRESS", "rotate: join the rotation started on that node"),
         OPTION_LIST(
             "standby", 0, &rotation.standbys, "ADDRESS",
-            "rotate, on the first node: this node of a standby cluster takes part too"),
+            "rotate, on the first node: also include this node of a standby cluster"),
         MEETING_OPTION(meeting),
         OPTION_VALUE(
             "password-file", 0, &password_file, "FILE",
-            "the superuser's present password, if the login on this node needs it"),
-        OPTION_FLAG("check", 0, &rotation.check, "look at this node, and change nothing"),
+            "the superuser's current password, if the login on this node needs it"),
+        OPTION_FLAG("check", 0, &rotation.check, "check this node, and change nothing"),
         OPTION_FLAG(
-            "force", 0, &rotation.force, "do not ask, even if clients use one of the roles"),
+            "force", 0, &rotation.force, "do not prompt, even if clients use one of the roles"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     const char *word = call.count > 0 ? call.words[0] : "";

@@ -38,8 +38,8 @@ static enum status check_api_form(const struct secret_job *secrets, struct err *
         secret_value(secrets, "ctl.auth") != NULL) {
         return ERR(
             err, REFUSED,
-            "restapi.auth and ctl.auth cannot have two passwords. Give the login as "
-            "restapi.authentication, or name only the other secrets");
+            "restapi.auth and ctl.auth cannot have two passwords. Specify the login as "
+            "restapi.authentication, or list only the other secrets");
     }
     return STATUS_OK;
 }
@@ -62,7 +62,8 @@ static enum status choose(struct rotation *rotation, size_t id, struct err *err)
     }
     if (change->fresh != NULL) {
         (void)printf(
-            "The change of %s has begun earlier, and is finished now.\n", secret_kinds[id].key);
+            "The rotation of %s was started earlier, and will be finished now.\n",
+            secret_kinds[id].key);
         return STATUS_OK;
     }
     handout_make_password(password, sizeof password);
@@ -110,8 +111,8 @@ enum status rotation_accept(struct rotation *rotation, struct err *err)
             !secret_equal(first, change.fresh)) {
             return ERR(
                 err, REFUSED,
-                "this node has another %s than the first one. Make them equal with `" CTL_NAME
-                " settings set`, or name only the other secrets there",
+                "%s on this node differs from the first node. Make them equal with `" CTL_NAME
+                " settings set`, or list only the other secrets on the first node",
                 secret_kinds[id].key);
         }
         secrets->changes[id] = change;
@@ -136,7 +137,7 @@ static enum status add_standby(struct rotation *rotation, const char *host, stru
     char address[IP_TEXT_SIZE];
 
     if (!place_find_address(host, address, sizeof address)) {
-        return ERR(err, INVALID, "--standby %s: this is no address, and no known host", host);
+        return ERR(err, INVALID, "--standby %s: this is not an address or a known host name", host);
     }
     if (rotation->meeting.count == MEETING_GUESTS_MAX) {
         return ERR(err, FULL, "at most %d other nodes can take part", MEETING_GUESTS_MAX);
@@ -170,7 +171,7 @@ static enum status list_guests(
         if (takes_part(rotation, meeting->addresses[i])) {
             return ERR(
                 err, INVALID,
-                "two nodes have the address %s, and this command tells nodes apart by their "
+                "two nodes have the address %s, but this command identifies nodes by their "
                 "addresses",
                 meeting->addresses[i]);
         }
@@ -196,7 +197,7 @@ enum status rotation_check_members(
              !member_is_witness(member_find(cluster, other->name)))) {
             return ERR(
                 err, REFUSED,
-                "%s does not take part, and would be locked out. Begin again on the first node; if "
+                "%s is not included, and would be locked out. Start again on the first node; if "
                 "this is a standby cluster, add --standby %s",
                 other->name, other->address);
         }
@@ -211,15 +212,15 @@ static enum status check_sites(const struct rotation *rotation, struct err *err)
 
     if (!secret_changes_roles(&rotation->secrets)) {
         if (rotation->standbys.count > 0) {
-            return ERR(err, INVALID, "--standby is only for the passwords of roles; leave it out");
+            return ERR(err, INVALID, "--standby applies only to role passwords; omit it");
         }
         return STATUS_OK;
     }
     if (dynamic->standby_cluster.active) {
         return ERR(
             err, REFUSED,
-            "a standby cluster has the roles of its source. Run this command there, with --standby "
-            "ADDRESS for each node here");
+            "a standby cluster gets its roles from its source cluster. Run this command there, "
+            "with --standby ADDRESS for each node of this cluster");
     }
     if (rotation->standbys.count > 0 || dynamic->slots == NULL) {
         return STATUS_OK;
@@ -228,9 +229,9 @@ static enum status check_sites(const struct rotation *rotation, struct err *err)
         if (text_starts_with(at->key, SITE_SLOT)) {
             return ERR(
                 err, REFUSED,
-                "the standby cluster of the slot %s has the same roles, and would be locked out. "
-                "Name each of its nodes with --standby ADDRESS. If it is gone, run `" CTL_NAME
-                " edit-config -s slots.%s=null`",
+                "the standby cluster that uses slot %s has the same roles, and would be locked "
+                "out. Specify each of its nodes with --standby ADDRESS. If it no longer exists, "
+                "run `" CTL_NAME " edit-config -s slots.%s=null`",
                 at->key, at->key);
         }
     }
@@ -241,28 +242,31 @@ static enum status check_sites(const struct rotation *rotation, struct err *err)
 
 static void tell(const struct secret_job *secrets)
 {
-    (void)printf("These passwords change:");
+    (void)printf("These passwords will change:");
     for (size_t id = 0; id < SECRET_COUNT; id++) {
         if (secrets->changes[id].fresh != NULL) {
             (void)printf(" %s", secret_kinds[id].name);
         }
     }
     (void)printf(
-        ".\nIf you have any of these, give them the new ones from \"%s\" afterwards:\n",
+        ".\n"
+        "If you have any of the following, update them afterwards with the new passwords from "
+        "\"%s\":\n",
         secrets->daemon.path);
     for (size_t id = 0; id < SECRET_ROLES; id++) {
         if (secrets->changes[id].fresh != NULL) {
-            (void)printf("  jobs that log in as \"%s\" by password\n", secret_role(secrets, id));
+            (void)printf(
+                "  jobs that log in as \"%s\" with a password\n", secret_role(secrets, id));
         }
     }
     if (secret_changes_roles(secrets)) {
-        (void)printf(
-            "  a standby cluster that reads only the archive, unless --standby names it\n");
+        (void)printf("  a standby cluster that reads only the archive, unless you include it with "
+                     "--standby\n");
     }
     if (secrets->changes[SECRET_API].fresh != NULL) {
-        (void)printf("  scripts and other machines that log in at the API\n");
+        (void)printf("  scripts and other machines that log in to the API\n");
     }
-    (void)printf("  an Ansible inventory that does not leave its passwords empty\n");
+    (void)printf("  an Ansible inventory in which the passwords are not empty\n");
 }
 
 enum status rotation_plan(struct rotation *rotation, const struct node *cluster, struct err *err)

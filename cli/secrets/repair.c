@@ -12,16 +12,18 @@ static int refuse_standby(const struct secret_job *secrets)
     struct err silent;
 
     if (secrets->node.dynamic.standby_cluster.active) {
-        return ctl_error("a standby cluster has the roles of its source. Run this on the primary "
-                         "there, or give each node here the new password with `" CTL_NAME
-                         " settings set`");
+        return ctl_error(
+            "a standby cluster gets its roles from its source cluster. Run this command on the "
+            "primary there, or set the new password on each node here with `" CTL_NAME
+            " settings set`");
     }
     if (ctl_cluster(secrets->ctl, NULL, &cluster, &silent) != STATUS_OK ||
         member_find_leader(cluster) == NULL) {
-        return ctl_error("run this on the primary; none is known just now");
+        return ctl_error("run this command on the primary; no primary is currently known");
     }
     return ctl_error(
-        "run this on the primary, which is %s", member_field(member_find_leader(cluster), "name"));
+        "run this command on the primary, which is %s",
+        member_field(member_find_leader(cluster), "name"));
 }
 
 static enum status take_passwords(struct secret_job *secrets, struct err *err)
@@ -33,7 +35,7 @@ static enum status take_passwords(struct secret_job *secrets, struct err *err)
         if (pending.fresh != NULL) {
             return ERR(
                 err, REFUSED,
-                "the settings have %s, so a rotation is under way. Finish it with `" CTL_NAME
+                "the settings contain %s, so a rotation is in progress. Finish it with `" CTL_NAME
                 " secrets rotate`, which also sets the passwords",
                 secret_kinds[id].second_key);
         }
@@ -42,7 +44,7 @@ static enum status take_passwords(struct secret_job *secrets, struct err *err)
         }
     }
     if (!secret_changes_roles(secrets)) {
-        return ERR(err, INVALID, "postgresql.authentication has no password that could be set");
+        return ERR(err, INVALID, "postgresql.authentication has no password to set");
     }
     return STATUS_OK;
 }
@@ -65,7 +67,7 @@ int repair_roles(struct secret_job *secrets, bool only_checks)
     for (size_t id = 0; id < SECRET_ROLES && status == CTL_OK; id++) {
         if (secrets->changes[id].fresh != NULL) {
             (void)printf(
-                "The role \"%s\" %s the password of %s.\n", secret_role(secrets, id),
+                "The role \"%s\" %s the password from %s.\n", secret_role(secrets, id),
                 only_checks ? "would get" : "has", secret_kinds[id].key);
         }
     }

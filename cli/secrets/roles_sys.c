@@ -65,7 +65,7 @@ static int work_in_session(void *argument)
     int status;
 
     if (server_read_pid(conf->data_dir, &postmaster, &err) != STATUS_OK) {
-        return ctl_error("the PostgreSQL of this node must run: %s", err.text);
+        return ctl_error("PostgreSQL must be running on this node: %s", err.text);
     }
     if (postmaster.socket_dir[0] != '\0') {
         visit->pq = log_in(visit->secrets, postmaster.socket_dir, postmaster.port, &err);
@@ -75,7 +75,7 @@ static int work_in_session(void *argument)
     }
     if (visit->pq == NULL) {
         return ctl_error(
-            "could not log in on this node: %s. If \"%s\" has another password now, give that one "
+            "could not log in on this node: %s. If \"%s\" now has a different password, specify it "
             "with --password-file FILE",
             err.text, conf->superuser.username);
     }
@@ -111,7 +111,7 @@ static const struct sql_result *ask(struct sql_pq *pq, const char *sql)
         return NULL;
     }
     if (sql_pq_result(pq)->failure != SQL_FAILURE_NONE) {
-        (void)ctl_error("PostgreSQL refuses: %s", sql_pq_result(pq)->text);
+        (void)ctl_error("PostgreSQL reports: %s", sql_pq_result(pq)->text);
         return NULL;
     }
     return sql_pq_result(pq);
@@ -181,8 +181,8 @@ static int survey_role(const struct visit *visit, size_t id)
     }
     if (result->row_count == 0) {
         return ctl_error(
-            "the database has no password for \"%s\". If LDAP or the like checks it, name only the "
-            "other secrets. Otherwise run `" CTL_NAME " secrets repair`",
+            "the database has no password for \"%s\". If it is authenticated externally, such as "
+            "by LDAP, list only the other secrets. Otherwise run `" CTL_NAME " secrets repair`",
             role);
     }
     result = ask_of_role(visit, id, sessions_sql);
@@ -202,8 +202,8 @@ static int survey_role(const struct visit *visit, size_t id)
         } else if (!takes_part(visit, result, row)) {
             return ctl_error(
                 "\"%s\" at %s replicates as \"%s\", and would be locked out. If it is a standby "
-                "cluster, name each of its nodes with --standby ADDRESS. Otherwise give it a role "
-                "of its own",
+                "cluster, specify each of its nodes with --standby ADDRESS. Otherwise create a "
+                "separate role for it",
                 program, address, role);
         }
     }
@@ -338,7 +338,7 @@ enum sql_failure roles_try(
     attempt.result.err.text[sizeof attempt.result.err.text - 1] = '\0';
     if (attempt.result.failure != SQL_FAILURE_NONE) {
         (void)ERR(
-            err, REFUSED, "\"%s\" cannot log in at %s: %s", user.username,
+            err, REFUSED, "\"%s\" cannot log in to %s: %s", user.username,
             member_field(member, "name"), attempt.result.err.text);
     }
     return attempt.result.failure;

@@ -47,7 +47,8 @@ static enum status check_all_run(struct ctl *ctl, struct err *err)
 
         if (!member_flag(at, "fresh") && !text_equal(name, member_field(state, "name"))) {
             return ERR(
-                err, REFUSED, "%s does not answer; start it, or remove it from the cluster", name);
+                err, REFUSED, "%s is not responding; start it, or remove it from the cluster",
+                name);
         }
     }
     return STATUS_OK;
@@ -69,10 +70,10 @@ static enum status read_cluster(
         return ERR(err, REFUSED, "the cluster is paused; first run `" CTL_NAME " resume`");
     }
     if (member_find(*cluster, name) == NULL) {
-        return ERR(err, REFUSED, "%s is no member yet; wait until `list` shows it", name);
+        return ERR(err, REFUSED, "%s is not a member yet; wait until `list` shows it", name);
     }
     if (member_find_leader(*cluster) == NULL) {
-        return ERR(err, REFUSED, "the cluster has no primary; `" CTL_NAME " list` says why");
+        return ERR(err, REFUSED, "the cluster has no primary; `" CTL_NAME " list` shows why");
     }
     return STATUS_OK;
 }
@@ -104,10 +105,10 @@ static enum status await_cluster(
 static enum status learn_changes(struct rotation *rotation, struct node **cluster, struct err *err)
 {
     if (rotation->secrets.daemon.pid == 0) {
-        return ERR(err, REFUSED, "the daemon of this node does not run; start it");
+        return ERR(err, REFUSED, "the daemon on this node is not running; start it");
     }
     if (is_host(rotation) && rotation->secrets.node.file.conf.witness && !rotation->check) {
-        return ERR(err, REFUSED, "a witness knows no roles; begin on a node with PostgreSQL");
+        return ERR(err, REFUSED, "a witness has no roles; start on a node that runs PostgreSQL");
     }
     /* For --check a guest looks at itself, since no host waits for it. */
     if (is_host(rotation) || rotation->check) {
@@ -164,8 +165,8 @@ static int meet(void *argument)
 static int break_off(const struct err *err)
 {
     return ctl_error(
-        "%s. The rotation is not finished, and the cluster can serve meanwhile. To finish it, run "
-        "the same commands again",
+        "%s. The rotation is not finished, but the cluster can keep running. To finish the "
+        "rotation, run the same commands again",
         err->text);
 }
 
@@ -181,7 +182,7 @@ static int store(void *argument)
         own_daemon_apply(&rotation->secrets.daemon, &err) != STATUS_OK) {
         return break_off(&err);
     }
-    (void)printf("This node knows the new passwords.\n");
+    (void)printf("This node received the new passwords.\n");
     return CTL_OK;
 }
 
@@ -275,7 +276,8 @@ static int forget(void *argument)
         return break_off(&err);
     }
     (void)printf(
-        "%s only the new passwords.\n", is_host(rotation) ? "All nodes take" : "This node takes");
+        "%s only the new passwords.\n",
+        is_host(rotation) ? "All nodes accept" : "This node accepts");
     return CTL_OK;
 }
 

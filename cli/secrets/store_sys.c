@@ -48,14 +48,15 @@ static int write_file(const struct file_job *job)
     struct err err;
 
     if (stat(job->like, &info) != 0) {
-        return ctl_error("\"%s\" is gone; put it back", job->like);
+        return ctl_error("\"%s\" is missing; restore it", job->like);
     }
     if (file_replace(beside, job->password, strlen(job->password), 0600, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     if (((info.st_mode & S_IRWXG) != 0 && chown(beside, (uid_t)-1, info.st_gid) != 0) ||
         chmod(beside, info.st_mode & 0777) != 0) {
-        return ctl_error("could not give \"%s\" the group and mode of \"%s\"", beside, job->like);
+        return ctl_error(
+            "could not set the group and mode of \"%s\" to those of \"%s\"", beside, job->like);
     }
     return file_rename(beside, job->path, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);
 }
@@ -82,8 +83,8 @@ static enum status as_owner(const struct secret_job *secrets, struct file_job jo
     if (run_process(&run, err) != 0) {
         return ERR(
             err, REFUSED,
-            "the password file \"%s\" cannot be replaced. Give it and its directory to the owner "
-            "of \"%s\", or name only the other secrets",
+            "the password file \"%s\" cannot be replaced. It and its directory must have the same "
+            "owner as \"%s\". Change their owner, or list only the other secrets",
             job.path, secrets->daemon.path);
     }
     return STATUS_OK;
@@ -127,7 +128,7 @@ static enum status check_key(
         if (secret_equal(path, file_of(file, secret_kinds[other].key)) &&
             !secret_equal(secrets->changes[id].fresh, secrets->changes[other].fresh)) {
             return ERR(
-                err, REFUSED, "%s and %s share the file \"%s\"; give each a copy of its own", key,
+                err, REFUSED, "%s and %s share the file \"%s\"; use a separate copy for each", key,
                 secret_kinds[other].key, path);
         }
     }

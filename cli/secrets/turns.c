@@ -9,7 +9,7 @@
 
 #define POLL_MS 400
 #define KIND    "secrets rotate" /* Other commands hand out other things at the same port. */
-#define HELP    "If its command has ended, run that again."
+#define HELP    "If the command on that node has exited, run it again."
 
 /* --- The host --- */
 
@@ -71,7 +71,7 @@ enum status turns_lead(struct rotation *rotation, enum turns_pace pace, struct e
     static const struct meeting_call call = {
         .command = KIND " --from",
         .remark = "Leave each command running. Nothing changes until all nodes are ready.\n"
-                  "Keep the code secret: it opens the new passwords.\n",
+                  "Keep the code secret: it gives access to the new passwords.\n",
         .arrived = "is ready",
     };
     struct meeting *meeting = &rotation->meeting;
@@ -109,22 +109,22 @@ static enum status read_order(void *owner, char *text, struct err *err)
             STATUS_OK ||
         !text_equal(member_field(order, "kind"), KIND) ||
         member_first(order, "addresses") == NULL) {
-        return ERR(err, REFUSED, "another command than `" KIND "` waits on that machine");
+        return ERR(err, REFUSED, "a command other than `" KIND "` is waiting on that machine");
     }
     step = operation_index(&rotation->operation, member_field(order, "step"));
     if (rotation->operation.kind->steps(rotation)[step].name == NULL) {
-        return ERR(err, REFUSED, "that machine has another release; upgrade all nodes first");
+        return ERR(err, REFUSED, "that machine runs a different release; upgrade all nodes first");
     }
     if (rotation->order == NULL) {
         rotation->order = order;
         rotation->addresses = tree_child_mutable(order, "addresses");
     } else if (!tree_equal(tree_child(order, "changes"), tree_child(rotation->order, "changes"))) {
-        return ERR(err, REFUSED, "the first node has begun anew; run this command again");
+        return ERR(err, REFUSED, "the first node started over; run this command again");
     }
     call->is_wrong = false;
     call->is_asked = step >= rotation->operation.at;
     if (call->is_asked && !call->is_done) {
-        return ERR(err, REFUSED, "this node has yet to take the step");
+        return ERR(err, REFUSED, "this node has not completed the step yet");
     }
     return STATUS_OK;
 }
@@ -153,15 +153,17 @@ static enum status visit_host(struct rotation *rotation, bool is_done, struct er
         if (status == STATUS_OK) {
             await_extend(&await);
         } else if (rotation->order == NULL) {
-            await_tell(&await, "Waiting for `" KIND "` at %s.", err->text);
+            await_tell(&await, "Waiting for `" KIND "` on %s.", err->text);
         } else {
             await_tell(
-                &await, "Waiting for %s. If its command has ended, begin again on all nodes.",
+                &await,
+                "Waiting for %s. If the command on that node has exited, start again on all nodes.",
                 meeting->from);
         }
     } while (await_more(&await));
     return ERR(
-        err, TIMEOUT, "%s has not called this node; run the same commands again on all nodes",
+        err, TIMEOUT,
+        "%s did not request the next step from this node; run the same commands again on all nodes",
         meeting->from);
 }
 
