@@ -120,8 +120,8 @@ static enum status check_door(const struct door *door, struct err *err)
     value_print_address(door->wanted.told, told);
     (void)ERR(
         err, INVALID,
-        "others would look for this node at %s (%s), but it would listen at %s (%s); give both "
-        "keys values that fit each other",
+        "others would connect to this node at %s (%s), but it would listen on %s (%s); set both "
+        "keys to matching values",
         told, door->told_key, listen, door->listen_key);
     if (door->opens_now) {
         return err->status;

@@ -60,7 +60,8 @@ static enum status read_secret(
 
     if (change->secret_file == NULL) {
         if (!prompt_secret(key, typed, sizeof typed)) {
-            return ERR(err, INVALID, "%s got no value; a script gives it with --secret-file", key);
+            return ERR(
+                err, INVALID, "no value was entered for %s; in a script, use --secret-file", key);
         }
         return keys_parse(tree, key, typed, value, err);
     }
@@ -84,16 +85,16 @@ static enum status read_word(struct change *change, const char *word, bool sets,
         return ERR(err, FULL, "out of memory");
     }
     if (tree_child(change->values, key) != NULL) {
-        return ERR(err, INVALID, "%s is given twice; give a list as KEY=ONE,TWO", key);
+        return ERR(err, INVALID, "%s is specified twice; write a list as KEY=ONE,TWO", key);
     }
     if (!sets && equals != NULL) {
-        return ERR(err, INVALID, "`unset` takes no value; give only %s", key);
+        return ERR(err, INVALID, "`unset` takes no value; specify only %s", key);
     }
     if (keys_is_secret(key) && equals != NULL) {
         return ERR(
             err, INVALID,
-            "%s is a secret, and other users can read a command line. Give only the key, and type "
-            "the value or add --secret-file FILE",
+            "%s is a secret, and other users can read the command line. Specify only the key, and "
+            "type the value or add --secret-file FILE",
             key);
     }
     if (equals != NULL) {
@@ -101,7 +102,7 @@ static enum status read_word(struct change *change, const char *word, bool sets,
     } else if (sets && keys_is_secret(key)) {
         status = read_secret(change, key, &value, err);
     } else if (sets) {
-        status = ERR(err, INVALID, "%s has no value; give %s=VALUE", key, key);
+        status = ERR(err, INVALID, "%s has no value; specify %s=VALUE", key, key);
     }
     if (status == STATUS_OK) {
         tree_put(tree, change->values, key, value);
@@ -120,8 +121,7 @@ static enum status read_yaml(struct change *change, struct err *err)
         name = "standard input";
         length = fread(text, 1, sizeof text, stdin);
         if (!feof(stdin)) {
-            return ERR(
-                err, IO, "could not read all of standard input, which may have 1 MB at most");
+            return ERR(err, IO, "could not read all of standard input, which is limited to 1 MB");
         }
         clearerr(stdin); /* A terminal can still answer a question. */
     } else if (file_read(name, text, sizeof text, &length, err) != STATUS_OK) {
@@ -134,7 +134,7 @@ static enum status read_yaml(struct change *change, struct err *err)
         keys_flatten(&change->ctl->tree, patch, change->values);
     }
     if (change->values->count == 0) {
-        return ERR(err, INVALID, "%s has no settings; give lines such as \"site: dc1\"", name);
+        return ERR(err, INVALID, "%s has no settings; provide lines such as \"site: dc1\"", name);
     }
     return STATUS_OK;
 }
@@ -158,7 +158,7 @@ static enum status read_call(
         secrets += sets && keys_is_secret(call->words[i]);
     }
     if (change->secret_file != NULL && secrets != 1) {
-        return ERR(err, INVALID, "--secret-file needs `set` with the key of exactly one secret");
+        return ERR(err, INVALID, "--secret-file requires `set` with the key of exactly one secret");
     }
     return STATUS_OK;
 }
@@ -191,7 +191,7 @@ static enum status edit(struct change *change, struct err *err)
         }
         if (at->kind != NODE_NULL && keys_is_also_clusters(at->key)) {
             (void)printf(
-                "%s is for this node alone, and wins over the cluster's value. `" CTL_NAME
+                "%s applies only to this node, and overrides the cluster's value. `" CTL_NAME
                 " edit-config` sets it for all nodes.\n",
                 at->key);
         }
@@ -257,7 +257,8 @@ static enum status validate(struct change *change, const struct problems *known,
     }
     if (is_wrong) {
         return ERR(
-            err, INVALID, "\"%s\" cannot take this change, and stays as it is", daemon->path);
+            err, INVALID, "\"%s\" would be invalid with this change, and was not modified",
+            daemon->path);
     }
     return STATUS_OK;
 }
@@ -280,11 +281,12 @@ static enum status foresee_right(struct change *change, struct err *err)
     if (!own_daemon_is_service(daemon)) {
         return ERR(
             err, REFUSED,
-            "for vip the daemon needs CAP_NET_ADMIN and CAP_NET_RAW. This command can give them "
-            "only as root, and to the service " PRODUCT_NAME "; start your daemon with them");
+            "vip requires the daemon to have CAP_NET_ADMIN and CAP_NET_RAW. This command can grant "
+            "them only when run as root, and only to the " PRODUCT_NAME
+            " service; start your daemon with them");
     }
-    (void)printf("The service must restart to get the right for vip. That ends the sessions of "
-                 "this node, and a primary switches over.\n");
+    (void)printf("The service must restart to get the capabilities for vip. That terminates the "
+                 "sessions on this node, and a primary switches over.\n");
     change->effects.needs_right = change->effects.needs_consent = true;
     return STATUS_OK;
 }
@@ -312,7 +314,7 @@ static int look(void *argument)
          trial_foresee(daemon, &old.conf, &change->wanted.conf, &err) != STATUS_OK)) {
         status = ctl_fail(&err);
     } else if (!change->is_new) {
-        (void)printf("The file says so already.\n");
+        (void)printf("The file already has these settings.\n");
     } else if (change->check) {
         (void)printf("The change is valid. Nothing was changed.\n");
     }
@@ -364,14 +366,14 @@ static int put_back(void *argument)
     }
     if (tree_yaml_parse(old.tree, old.text, strlen(old.text), path, &old.root, &err) != STATUS_OK ||
         settings_file_write(path, &old, &err) != STATUS_OK) {
-        return ctl_error("could not put the old settings back: %s", err.text);
+        return ctl_error("could not restore the old settings: %s", err.text);
     }
     if (own_daemon_take_back(&change->daemon, &err) != STATUS_OK) {
         return ctl_error(
-            "\"%s\" has its old text again, but the daemon was not seen to take it: %s", path,
+            "\"%s\" was restored, but the daemon did not confirm that it loaded the file: %s", path,
             err.text);
     }
-    (void)printf("The old settings are back in \"%s\", and the daemon has them.\n", path);
+    (void)printf("The old settings were restored in \"%s\", and the daemon loaded them.\n", path);
     return CTL_OK;
 }
 
@@ -391,7 +393,7 @@ static enum status await_addresses(const struct change *change, struct err *err)
                 return STATUS_OK; /* Another node has taken over meanwhile. */
             }
             return ERR(
-                err, TIMEOUT, "this primary has not got the address %s; the daemon's log says why",
+                err, TIMEOUT, "this primary did not acquire the address %s; see the daemon's log",
                 missing);
         }
     }
@@ -413,7 +415,7 @@ static int apply(void *argument)
         (gets_addresses && await_addresses(change, &err) != STATUS_OK)) {
         return ctl_fail(&err);
     }
-    (void)printf("The daemon of %s has these settings.\n", change->wanted.conf.name);
+    (void)printf("The daemon on %s loaded these settings.\n", change->wanted.conf.name);
     return CTL_OK;
 }
 
@@ -452,7 +454,7 @@ static int run(struct change *change)
         return CTL_FAILED;
     }
     (void)printf(
-        "No daemon uses \"%s\", so these settings count from its next start.\n",
+        "No daemon is using \"%s\", so these settings take effect at the next start.\n",
         change->daemon.store_dir);
     return CTL_OK;
 }
@@ -463,12 +465,12 @@ int cmd_settings(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "apply", 0, &change.apply, "FILE",
-            "set: also the keys of this YAML; - is standard input"),
+            "set: also read keys from this YAML file; - is stdin"),
         OPTION_VALUE(
             "secret-file", 0, &change.secret_file, "FILE",
-            "set: take the value of the secret from this file"),
-        OPTION_FLAG("check", 0, &change.check, "say what the change needs, and change nothing"),
-        OPTION_FLAG("force", 0, &change.force, "do not ask, even if sessions end"),
+            "set: read the value of the secret from this file"),
+        OPTION_FLAG("check", 0, &change.check, "show what the change requires, and change nothing"),
+        OPTION_FLAG("force", 0, &change.force, "do not prompt, even if sessions are terminated"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     const char *word = call.count > 0 ? call.words[0] : "";

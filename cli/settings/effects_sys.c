@@ -49,7 +49,8 @@ static enum status judge_need(
 {
     if (need == NEED_NEW_NODE && this_node_was_member(daemon->store_dir)) {
         return ERR(
-            err, REFUSED, "%s cannot change, because the other nodes would refuse this one", path);
+            err, REFUSED, "%s cannot be changed, because the other nodes would reject this node",
+            path);
     }
     if (daemon->pid == 0) {
         return STATUS_OK;
@@ -57,15 +58,16 @@ static enum status judge_need(
     if (need == NEED_STOP) {
         return ERR(
             err, REFUSED,
-            "%s cannot change while the node runs; first run `systemctl stop " PRODUCT_NAME "`",
+            "%s cannot be changed while the node is running; first run `systemctl "
+            "stop " PRODUCT_NAME "`",
             path);
     }
     if (need == NEED_POSTGRESQL) {
-        (void)printf("PostgreSQL gets %s with the next `" CTL_NAME " restart`.\n", path);
+        (void)printf("PostgreSQL applies %s at the next `" CTL_NAME " restart`.\n", path);
         return STATUS_OK;
     }
     effects->needs_consent = true;
-    (void)printf("The other nodes refuse this one unless they agree with its %s.\n", path);
+    (void)printf("The other nodes reject this node unless their settings match its %s.\n", path);
     if (need == NEED_ROTATION) {
         (void)printf("To change the password in the whole cluster, use `" CTL_NAME
                      " secrets rotate`.\n");
@@ -136,12 +138,12 @@ static enum status check_new_vip(
     if (wanted->vip_interface == NULL && !place_is_near(address)) {
         return ERR(
             err, INVALID,
-            "vip: %s is in no network of this machine; give another one, or set vip_interface",
+            "vip: %s is not in any network of this machine; specify another address, or set "
+            "vip_interface",
             address);
     }
     if ((place_is_here(address) || place_is_elsewhere(address)) && !is_primarys(ctl, address)) {
-        return ERR(
-            err, INVALID, "vip: a machine has %s already; give an address that none has", address);
+        return ERR(err, INVALID, "vip: %s is already in use; specify an unused address", address);
     }
     return STATUS_OK;
 }
@@ -161,7 +163,7 @@ static enum status judge_vip(
     for (const struct node *at = first_vip(old); at != NULL; at = at->next) {
         if (read_vip(at, address) && !has_vip(wanted, address) && place_is_here(address)) {
             (void)printf(
-                "This node gives %s up, which ends all sessions at that address.\n", address);
+                "This node releases %s, which terminates all sessions on that address.\n", address);
             effects->needs_consent = true;
         }
     }
@@ -222,8 +224,8 @@ enum status effects_foresee(
     judge_authority(&old->tls, &wanted->tls, effects);
     for (size_t i = 0; i < count; i++) {
         (void)printf(
-            "%s needs %s.\n", changes[i].path,
-            changes[i].needs_restart ? "a new daemon" : "a reload");
+            "%s requires %s.\n", changes[i].path,
+            changes[i].needs_restart ? "a daemon restart" : "a reload");
     }
     return STATUS_OK;
 }

@@ -231,7 +231,7 @@ static enum status refuse_clusters(const char *option, const char *key, struct e
 {
     return ERR(
         err, INVALID,
-        "%s belongs to the configuration of the cluster; change it for all nodes with `" CTL_NAME
+        "%s is part of the cluster's configuration; change it for all nodes with `" CTL_NAME
         " edit-config %s %s=VALUE`",
         key, option, key);
 }
@@ -251,7 +251,8 @@ static bool is_section(const char *path)
 static enum status refuse_unknown(const char *path, struct err *err)
 {
     if (is_section(path)) {
-        return ERR(err, INVALID, "%s is a section; name a key in it, as %s.KEY", path, path);
+        return ERR(
+            err, INVALID, "%s is a section; specify a key in it, such as %s.KEY", path, path);
     }
     if (misspelt_is_parameter(path)) {
         return refuse_clusters("-p", path, err);
@@ -270,10 +271,11 @@ static enum status refuse_unknown(const char *path, struct err *err)
         }
         if (meant != NULL) {
             return ERR(
-                err, INVALID, "%s is no setting; do you mean %s%.*s?", path, prefix, length, meant);
+                err, INVALID, "%s is not a setting; did you mean %s%.*s?", path, prefix, length,
+                meant);
         }
     }
-    return ERR(err, INVALID, "%s is no setting; docs/reference/settings.md lists them", path);
+    return ERR(err, INVALID, "%s is not a setting; see docs/reference/settings.md", path);
 }
 
 static enum status check_key(const struct node *root, const char *path, struct err *err)
@@ -284,7 +286,7 @@ static enum status check_key(const struct node *root, const char *path, struct e
         return refuse_clusters("-s", path + strlen(FIRST_DCS), err);
     }
     if (text_starts_with(path, "bootstrap.")) {
-        return ERR(err, INVALID, "%s is read only when a new cluster is made", path);
+        return ERR(err, INVALID, "%s is used only when a new cluster is created", path);
     }
     if (text_starts_with(path, PARAMETERS) && pgparams_is_shared(path + strlen(PARAMETERS))) {
         return refuse_clusters("-p", path + strlen(PARAMETERS), err);
@@ -346,7 +348,7 @@ static enum status change_one(
 
     if (path[0] == '\0' || text_ends_with(path, ".") || strstr(path, "..") != NULL ||
         strpbrk(path, " \t\r\n") != NULL || strlen(path) >= TREE_PATH_MAX - 1) {
-        return ERR(err, INVALID, "\"%s\" is no key; give one such as log.level", path);
+        return ERR(err, INVALID, "\"%s\" is not a valid key; specify one such as log.level", path);
     }
     if (change->kind == NODE_NULL) {
         return unset(tree, root, path, err);
@@ -354,7 +356,9 @@ static enum status change_one(
     keep_authority(tree, root, change);
     map = find_map(tree, root, path, true, &name);
     if (map == NULL) {
-        return ERR(err, INVALID, "%s lies below a value that is no map; set that as a whole", path);
+        return ERR(
+            err, INVALID, "%s is inside a value that is not a map; set that value as a whole",
+            path);
     }
     tree_put(tree, map, name, tree_copy(tree, change));
     remove_twin(tree, root, path);
@@ -367,7 +371,7 @@ static enum status check_shape(const struct node *change, struct err *err)
     const struct conf_key *key = find(change->key, strlen(change->key));
 
     if (key != NULL && !conf_type_is_open(key->type) && change->kind == NODE_LIST) {
-        return ERR(err, INVALID, "%s: a list is not right; give one value", change->key);
+        return ERR(err, INVALID, "%s: a list is not allowed; specify one value", change->key);
     }
     return STATUS_OK;
 }

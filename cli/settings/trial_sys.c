@@ -285,13 +285,15 @@ static enum status compare(
     }
     return stuck == NULL || *is_refused
                ? STATUS_OK
-               : ERR(err, REFUSED, "its trial ends with the old settings too: %s", stuck);
+               : ERR(err, REFUSED, "its trial run also fails with the old settings: %s", stuck);
 }
 
 static void warn(const char *why)
 {
     (void)fprintf(
-        stderr, "Warning: PostgreSQL was not asked, so it may still refuse this change: %s\n", why);
+        stderr,
+        "Warning: this change was not tested with PostgreSQL, which may still reject it: %s\n",
+        why);
 }
 
 /* It runs as the owner of the data. Returns REFUSES if PostgreSQL refuses something new. */
@@ -304,7 +306,7 @@ static int inquire(void *argument)
     struct err err;
 
     if (mkdtemp(above) == NULL) {
-        warn(DIRS_PATH("could not make a directory in /tmp: %s", strerror(errno)));
+        warn(DIRS_PATH("could not create a directory in /tmp: %s", strerror(errno)));
         return 0;
     }
     trial.tree = &inquiry->daemon->ctl->tree;
@@ -353,7 +355,7 @@ enum status trial_foresee(
         return STATUS_OK;
     }
     if (differs(old, wanted, "tls")) {
-        warn("only the daemon can make the certificates for the new keys of tls");
+        warn("only the daemon can create the certificates for the new tls settings");
         return STATUS_OK;
     }
     if (old->postgresql.data_dir == NULL || !file_exists(DIRS_PATH("%s/PG_VERSION", data_dir))) {
@@ -367,7 +369,7 @@ enum status trial_foresee(
         warn(err->text);
     }
     return status == REFUSES && daemon->pid != 0
-               ? ERR(err, REFUSED, "PostgreSQL refuses this change, and \"%s\" stays as it is",
+               ? ERR(err, REFUSED, "PostgreSQL rejects this change, so \"%s\" was not modified",
                      daemon->path)
                : STATUS_OK;
 }
