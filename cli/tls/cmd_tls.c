@@ -53,7 +53,8 @@ static int print_authority(struct ctl *ctl)
     }
     if (node_text(tree_get(root, keys[0])) == NULL) {
         return ctl_error("the settings have no tls.authority_secret that this user can read; run "
-                         "this with sudo on a node, or turn on TLS with `" CTL_NAME " tls enable`");
+                         "this command with sudo on a node, or enable TLS with `" CTL_NAME
+                         " tls enable`");
     }
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         const char *secret = node_text(tree_get(root, keys[i]));
@@ -128,14 +129,16 @@ static enum status try_member(const struct conf *conf, const struct node *member
     if (try_https(member, conf->tls.authority_file, err) != STATUS_OK) {
         return try_https(member, NULL, err) == STATUS_OK
                    ? ERR(err, REFUSED,
-                         "it has a certificate of another authority; there, remove the section tls "
-                         "from the settings, and run `" CTL_NAME " tls enable --from` this node")
+                         "its certificate is from another CA; on that node, remove the tls section "
+                         "from the settings, and run `" CTL_NAME
+                         " tls enable --from` with this node's address")
                    : ERR(err, IO,
-                         "it does not answer by HTTPS yet; run `" CTL_NAME " tls enable` there");
+                         "it does not respond over HTTPS yet; run `" CTL_NAME " tls enable` there");
     }
     return can_log_in(conf, member, "verify-full", &why) || !can_log_in(conf, member, NULL, err)
                ? STATUS_OK
-               : ERR(err, REFUSED, "its PostgreSQL takes no replica that verifies it: %s",
+               : ERR(err, REFUSED,
+                     "a replica that verifies the certificate cannot connect to its PostgreSQL: %s",
                      why.text);
 }
 
@@ -152,8 +155,8 @@ static enum status check_settings(struct enabling *enabling, struct err *err)
     if (status == STATUS_OK && (own != NULL || shared != NULL)) {
         return ERR(
             err, REFUSED,
-            "the parameter %s is set in %s, so PostgreSQL would not get the new certificate. If "
-            "you do not need it, remove it. " AGAIN,
+            "the parameter %s is set in %s, so PostgreSQL would not use the new certificate. If "
+            "you do not need the parameter, remove it. " AGAIN,
             own != NULL ? own : shared,
             own != NULL ? settle_path(enabling->ctl) : "the cluster's configuration (edit-config)");
     }
@@ -191,17 +194,17 @@ static enum status check_members(const struct enabling *enabling, struct err *er
             nodes_bare_host(member_field(at, "api_url"), host, sizeof host)) {
             return ERR(
                 err, REFUSED,
-                "%s has a certificate already, and a cluster has only one authority. Run `" CTL_NAME
-                " tls enable` there, and here: sudo " CTL_NAME " tls enable --from %s",
+                "%s already has a certificate, and a cluster has only one CA. Run `" CTL_NAME
+                " tls enable` there, and on this node run: sudo " CTL_NAME " tls enable --from %s",
                 name, host);
         }
         if (!enabling->force && can_log_in(&enabling->file.conf, at, "require", err) &&
             !is_self_signed(&enabling->file.conf, at)) {
             return ERR(
                 err, REFUSED,
-                "the PostgreSQL of %s has a certificate already, and clients that verify it would "
-                "refuse the new one. If none does, as with Debian's snakeoil certificate, add "
-                "--force",
+                "PostgreSQL on %s already has a certificate, and clients that verify it would "
+                "reject the new one. If no client verifies it, as with Debian's snakeoil "
+                "certificate, add --force",
                 name);
         }
     }
@@ -247,7 +250,7 @@ static enum status keep(void *owner, char *text, struct err *err)
     struct node *root = NULL;
 
     if (!text_starts_with(text, "tls:\n")) {
-        return ERR(err, REFUSED, "another command than `tls enable` waits on that machine");
+        return ERR(err, REFUSED, "a command other than `tls enable` is waiting on that machine");
     }
     return tree_yaml_parse(&enabling->ctl->tree, text, strlen(text), NULL, &root, err) == STATUS_OK
                ? add_section(enabling, root->first, err)
@@ -264,8 +267,8 @@ static int look_around(void *argument)
 
     if (conf->restapi.certfile != NULL) {
         return ctl_error(
-            "restapi.certfile gives this node a certificate of your own, which this command does "
-            "not replace; docs/certificates.md shows how to let the nodes verify it");
+            "restapi.certfile sets your own certificate on this node, and this command does not "
+            "replace it; docs/certificates.md shows how to make the nodes verify it");
     }
     if (ctl_cluster(enabling->ctl, NULL, &enabling->cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);
@@ -293,7 +296,7 @@ static int check_names(const struct enabling *enabling)
         }
         if (at == NULL) {
             return ctl_error(
-                "this node has the authority already, so --name cannot add %s. On each node, run "
+                "this node already has the CA, so --name cannot add %s. On each node, run "
                 "`" CTL_NAME " settings set tls.names=NAME,NAME` with all names. " AGAIN,
                 enabling->names.values[i]);
         }
@@ -338,7 +341,7 @@ static int reload(void *argument)
         status = ctl_fail(&err);
     } else if (answer.code != 202) {
         status =
-            ctl_error("the daemon does not reload: %ld, %s", answer.code, ctl_answer_text(&answer));
+            ctl_error("the daemon did not reload: %ld, %s", answer.code, ctl_answer_text(&answer));
     } else if (!text_equal(ctl_answer_text(&answer), "reload scheduled")) {
         (void)printf("%s\n", ctl_answer_text(&answer));
     }
@@ -346,8 +349,8 @@ static int reload(void *argument)
     if (status == CTL_OK &&
         try_https(own, enabling->file.conf.tls.authority_file, &err) != STATUS_OK) {
         return ctl_error(
-            "the daemon of this node does not serve its certificate: %s. If it is older than this "
-            "command, run `" CTL_NAME " restart-daemon`. " AGAIN,
+            "the daemon on this node is not using its certificate: %s. If the daemon is an older "
+            "version than this command, run `" CTL_NAME " restart-daemon`. " AGAIN,
             err.text);
     }
     return status;
@@ -361,7 +364,7 @@ static const char *excuse_certified(void *owner, const char *name)
     struct err missing;
 
     return try_https(member_find(enabling->cluster, name), authority_file, &missing) == STATUS_OK
-               ? "has the authority already"
+               ? "already has the CA"
                : NULL;
 }
 
@@ -374,8 +377,8 @@ static int give_authority(void *argument)
     const struct meeting_call call = {
         .command = "tls enable --from",
         .remark = "Leave each command running.\n",
-        .secret = "the key of the authority",
-        .arrived = "has its settings",
+        .secret = "the CA key",
+        .arrived = "received its settings",
         .excuse = excuse_certified,
         .owner = enabling,
     };
@@ -409,7 +412,8 @@ static int await_members(void *argument)
             await_tell(&await, "Waiting for %s: %s.", member_field(at, "name"), err.text);
             if (!await_more(&await)) {
                 return ctl_error(
-                    "this node verifies nobody until you run this again, because of %s: %s",
+                    "this node does not verify other nodes until you run this command again, "
+                    "because of %s: %s",
                     member_field(at, "name"), err.text);
             }
         }
@@ -447,14 +451,16 @@ static int finish(void *argument)
     text_init(text, text->data, text->size);
     text_addf(
         text,
-        "%s has its certificate, and verifies those of all members. Clients may still connect\n"
-        "without TLS. `" CTL_NAME " tls authority` prints what they need to verify it.\n",
+        "%s has its certificate, and verifies the certificates of all members. Clients can still "
+        "connect\n"
+        "without TLS. `" CTL_NAME
+        " tls authority` prints the CA certificate that they need for verification.\n",
         conf->name);
     if (conf->pgbouncer.directory != NULL) {
         text_add(
-            text, "Run `" CTL_NAME " pgbouncer enable` again, so that PgBouncer has TLS too.\n");
+            text, "Run `" CTL_NAME " pgbouncer enable` again to enable TLS in PgBouncer too.\n");
     } else if (conf->pgbouncer.hosts != NULL) {
-        text_add(text, "PgBouncer needs these lines in its section [pgbouncer], and a reload:\n");
+        text_add(text, "Add these lines to PgBouncer's [pgbouncer] section, and reload it:\n");
         proxies_add_pgbouncer_tls(conf->raft.data_dir, "allow", text);
     }
     return operation_forget(&enabling->operation) == CTL_OK ? ctl_print(enabling->ctl) : CTL_FAILED;
@@ -503,14 +509,14 @@ int cmd_tls(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "from", 0, &enabling.meeting.from, "ADDRESS",
-            "enable: fetch the authority from the node on which the command waits"),
+            "enable: fetch the CA from the node where the command is waiting"),
         OPTION_LIST(
             "name", 0, &enabling.names, "HOST",
             "enable, on the first node: clients also connect to this name or address"),
         MEETING_OPTION(&enabling.meeting),
         OPTION_FLAG(
             "force", 0, &enabling.force,
-            "enable, on the first node: go on even if postgresql.conf names a certificate"),
+            "enable, on the first node: continue even if PostgreSQL has a certificate"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     const char *word = call.ok && call.count == 1 ? call.words[0] : "";
