@@ -7,13 +7,13 @@
 
 #define WIDTH        80
 #define EXAMPLES_MAX 3
-#define ONLY_READS   "None. It only reads."
+#define ONLY_READS   "None. The command is read-only."
 
 /* clang-format off */
 #define DEFER_ABOUT \
-    "--defer waits for a concurrent index build of any age on the primary, and for a transaction " \
-    "that is 5 s old and holds an exclusive lock on a table, as ALTER TABLE does. Other work " \
-    "counts only after it has run for a minute, and is terminated if it is younger."
+    "--defer waits for long-running work on the primary: any concurrent index build, any " \
+    "transaction that has run for 5 s and holds an exclusive table lock, as ALTER TABLE does, " \
+    "and other work that has run for a minute. More recent work is terminated."
 
 static const struct help {
     const char *command;
@@ -22,235 +22,264 @@ static const struct help {
     const char *danger;
 } helps[] = {
     {"setup",
-     "Run this as root on the first machine of a new cluster. It makes the settings and passwords "
-     "of all nodes, and shows a code. Each other machine then runs `pgbatonctl join` with that "
-     "code. With --from-backup the cluster begins with the data of a backup.",
+     "Run this as root on the first machine of a new cluster. It generates the settings and "
+     "passwords for all nodes, and prints a secret code. Then run `pgbatonctl join` on each "
+     "other machine, and enter that code. With --from-backup, the cluster starts with the data of "
+     "a backup.",
      {"setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --vip 10.0.0.50/24 --tls --backup /srv/backup --tune"},
-     "Whoever has the code gets the passwords of the cluster. With --mode async a failover may "
-     "lose the last commits. --undo stops PostgreSQL on this machine."},
+     "Anyone who has the code can obtain the cluster's passwords. With --mode async, a failover "
+     "may lose the most recent commits. --undo stops PostgreSQL on this machine."},
     {"join",
-     "Run this as root on a new machine, while `setup` or `member add` waits on the machine at "
-     "ADDRESS. It asks for the code that is shown there, fetches the settings, and starts the "
-     "daemon.",
+     "Run this as root on a new machine while `setup` or `member add` is waiting on the machine "
+     "at ADDRESS. It prompts for the code that is shown there, fetches the settings, and starts "
+     "the daemon.",
      {"join 10.0.0.1"},
-     "A new replica copies all data, which loads the network and the disks of the node that it "
-     "copies from."},
+     "A new replica copies all data, which puts load on the network and on the disks of the node "
+     "that it copies from."},
     {"adopt",
-     "Moves a running Patroni cluster to pgbaton, while PostgreSQL keeps running. Begin on the "
-     "machine of the primary, with Patroni's settings file. Without --take-over it only writes "
-     "the settings.",
+     "Migrates a running Patroni cluster to pgbaton without stopping PostgreSQL. Run it first on "
+     "the primary's machine, and pass Patroni's configuration file. Without --take-over, it only "
+     "writes the settings for pgbaton.",
      {"adopt --take-over /etc/patroni/config.yml"},
-     "--take-over stops Patroni on all nodes. For some seconds there is no automatic failover, "
-     "and health checks find no primary. Ctrl-C does not end a take-over that has begun."},
+     "--take-over stops Patroni on all nodes. For a few seconds there is no automatic failover, "
+     "and health checks find no primary. Once the takeover has started, Ctrl-C does not cancel "
+     "it."},
     {"tune",
-     "Sets the parameters of PostgreSQL that follow from the memory and the processors of the "
-     "smallest node, and prints them with their reasons. It also gives the watchdog of this machine "
-     "to the guard, so run it as root on each node. `setup --tune` does the same for a new cluster.",
+     "Sets PostgreSQL parameters to suit the memory and CPUs of the smallest node, and prints "
+     "each value with its reason. It also gives the guard, pgbaton's fencing process, access to "
+     "this machine's watchdog, so run it as root on each node. `setup --tune` does the same for a "
+     "new cluster.",
      {"tune"},
-     "The values win over those of postgresql.base.conf. The watchdog resets the machine of a "
-     "primary whose daemon and guard both hang."},
+     "The values override those in postgresql.base.conf. If both the daemon and the guard hang on "
+     "the primary, the watchdog resets that machine."},
     {"pgbouncer",
-     "`enable` sets up PgBouncer 1.24 or later on this node, for transaction pooling at port 6432. "
-     "It follows the primary, its passwords and its pg_hba. A watcher closes the port while it does not lead to the primary. Run it as root on each node. `disable` "
-     "takes that back, even without a daemon. Both can be repeated.",
+     "`enable` sets up PgBouncer 1.24 or later on this node, for transaction pooling on port "
+     "6432. PgBouncer then follows the primary, and uses its passwords and pg_hba rules. A "
+     "watcher process closes the port whenever PgBouncer does not lead to the primary. Run the "
+     "command as root on each node. `disable` undoes the setup, even if the daemon is not "
+     "running. Both are safe to repeat.",
      {"pgbouncer enable --check", "pgbouncer enable", "pgbouncer disable"},
-     "`disable` ends the sessions of this PgBouncer. On the last node it drops the role "
-     "pgbaton_pooler, which the PgBouncers of a standby cluster need too."},
+     "`disable` disconnects the clients of this PgBouncer. On the last node it also drops the "
+     "role pgbaton_pooler, which the PgBouncers of a standby cluster need too."},
     {"tls",
-     "`authority` prints the certificate of the cluster's own authority, for clients with "
-     "sslmode=verify-full. `enable` gives such an authority to a cluster while it serves: run it "
-     "as root on one node, and then as it says on each other node. `new-secret` prints a new "
-     "value for tls.authority_secret.",
+     "`authority` prints the certificate of the cluster's own certificate authority (CA), which "
+     "clients need for sslmode=verify-full. `enable` sets up such a CA for a running cluster. Run "
+     "it as root on one node, and then follow its instructions on each other node. `new-secret` "
+     "prints a new value for tls.authority_secret.",
      {"tls authority >ca.crt", "tls enable --name db.example.com", "tls enable --from 10.0.0.1"},
-     "Whoever has the code of `enable`, or a secret, can pass for any node. With --force, clients "
-     "that verify PostgreSQL's present certificate cannot connect any more."},
+     "Anyone who has the code that `enable` prints, or the CA's secret, can impersonate any node. "
+     "With --force, clients that verify PostgreSQL's current certificate can no longer connect."},
     {"check",
-     "Examines this machine, its settings and the cluster, and says what to do about each "
-     "finding. Run it before the first start, after a change, and when something seems wrong. It "
-     "ends with 0 if all is ok, 1 for warnings, and 2 if something is wrong.",
+     "Checks this machine, its settings and the cluster, and reports each problem with advice on "
+     "how to fix it. Run it before the first start, after a change, and whenever something seems "
+     "wrong. It exits with status 0 if everything is ok, 1 if there are warnings, and 2 if "
+     "something is wrong.",
      {"check --quiet"},
      "None. It changes nothing."},
     {"list",
-     "Shows the role, state and lag of each member. The lines below the table say what is wrong "
-     "and what helps, and what happens if the primary is lost now. With --extended, the column "
-     "Rings names the means of fencing, such as a kernel timer or a watchdog, that can end "
-     "PostgreSQL on that member if its guard process cannot. It only informs: `check` says what "
-     "needs action.",
+     "Shows the role, state and lag of each member. The lines below the table report any "
+     "problems, how to fix them, and what would happen if the primary failed now. With "
+     "--extended, the Rings column lists the fallback fencing methods of each member, such as a "
+     "kernel timer or a watchdog. These stop PostgreSQL if the guard, pgbaton's fencing process, "
+     "cannot. The column is for information only: `check` reports anything that needs action.",
      {"list", "list --extended --watch 5"},
      ONLY_READS},
     {"topology",
-     "Shows the same as `list`, with each replica below the node from which it streams. Use it to "
+     "Shows the same as `list`, with each replica below the node that it streams from. Use it to "
      "check cascading replication.",
      {"topology"},
      ONLY_READS},
     {"history",
-     "Shows when the primary has changed, at which WAL position, and why. `pgbatonctl why` tells "
-     "one such change in full, and whether it has lost commits. With --verbose, the column Begins tells when it became safe to promote the new primary.",
+     "Shows when the primary changed, at which WAL position, and why. For the details of one "
+     "change, including whether it lost commits, run `pgbatonctl why`. With --verbose, the Begins "
+     "column shows when it became safe to promote the new primary: when the old one was known to "
+     "be stopped (`old primary gone`), when it could no longer acknowledge commits (`with the "
+     "proof`), or when its leader lease expired (`after the lease`).",
      {"history"},
      ONLY_READS},
     {"why",
-     "Tells why the primary has changed, for how long writes stopped, why this node was chosen, "
-     "and what was lost. EPOCH is the number of an earlier change: it grows with each change or "
-     "restart of the primary. --all lists these numbers, and also what the daemons have done by "
-     "themselves.",
+     "Explains the last failover or switchover: its cause, how long writes stopped, why the new "
+     "primary was chosen, and what was lost. For an earlier one, specify its EPOCH, a number that "
+     "increases with each change or restart of the primary. --all lists these numbers, and also "
+     "the actions that the daemons took automatically.",
      {"why", "why --all"},
      ONLY_READS},
     {"lost",
-     "Shows the transactions that a former primary had committed and the new one lacks, and where "
-     "their WAL is saved. Run it after a failover that may have lost commits.",
+     "Shows the transactions that were committed on a former primary but are missing on the new "
+     "one, and where their WAL is saved. Run it after a failover that may have lost commits.",
      {"lost"},
-     "--acknowledge ends the warnings in `list` and `check` for everybody, and restores nothing. "
-     "Without it the command only reads."},
+     "--acknowledge clears the warnings in `list` and `check` for all users, and does not restore "
+     "any data. Without it, the command is read-only."},
     {"support",
-     "Writes one text file for somebody who helps you: the findings, the events of all nodes on "
-     "one time line, the settings without secrets, and this machine's sessions and logs. It also "
-     "works while nodes are down. Only its owner can read the file.",
+     "Collects diagnostics in one text file that you can attach to a support request: the "
+     "findings, the events of all nodes in time order, the settings without secrets, and this "
+     "machine's sessions and logs. It works even while nodes are down. Only the file's owner can "
+     "read it.",
      {"support", "support --no-logs --output /tmp/ha.txt"},
-     "Statements, details and quoted values are left out of the logs, unless you specify "
-     "--full-logs. Names in double quotes stay. Read the file before you send it. The command "
-     "changes nothing in the cluster."},
+     "Statements, details and quoted values are removed from the logs, unless you specify "
+     "--full-logs. Names in double quotes are kept. Review the file before you send it. The "
+     "command changes nothing in the cluster."},
     {"dsn",
      "Prints the host and port of the primary, or of another member, as a connection string for "
-     "psql or a script. For an application, --via and --all print a string that leads to the "
-     "primary even after a failover. --via pgbouncer names the PgBouncer of each node, or only that "
-     "of --member. For node-postgres, which takes one host, it names the floating address.",
+     "psql or a script. For an application, use --via or --all, which print a string that still "
+     "reaches the primary after a failover. --via pgbouncer lists the PgBouncer of each node, or "
+     "only the one on --member. For node-postgres, which accepts only one host, it uses the "
+     "virtual IP (VIP) instead.",
      {"dsn --via vip --driver jdbc", "dsn --role replica", "dsn --all"},
-     "Without --via or --all the string names one machine, so do not put it into the settings of "
-     "an application. With several hosts an outage of the network of 3 s ends the sessions, and a "
-     "query that is sent to a lost node still waits as long as net.ipv4.tcp_retries2 says."},
+     "Without --via or --all, the string points to one machine, so do not put it in an "
+     "application's configuration. With a multi-host string, a network outage of 3 s disconnects "
+     "the sessions, and a query that is sent to a failed node still waits as long as "
+     "net.ipv4.tcp_retries2 allows."},
     {"query",
-     "Runs SQL on the primary, or on another member, without your having to know its address. "
-     "With sudo on a node, it logs in as the superuser unless you specify another login.",
+     "Runs SQL on the primary, or on another member, so you do not need to know its address. With "
+     "sudo on a node, it logs in as the superuser unless you specify another user.",
      {"query --role replica --command 'SELECT pg_last_wal_replay_lsn()'"},
-     "It does not ask before it runs the statements, and they can change or delete data."},
+     "It runs the statements without asking for confirmation, and they can change or delete data."},
     {"version",
-     "Prints the version of this program. With CLUSTER it also prints those of pgbaton and "
-     "PostgreSQL on each member, which shows how far an upgrade is.",
+     "Prints the version of this program. With CLUSTER, it also prints the pgbaton and PostgreSQL "
+     "versions of each member, which shows the progress of an upgrade.",
      {"version ha"},
      ONLY_READS},
     {"switchover",
-     "Makes a replica the primary while the cluster is healthy, for example before maintenance. "
-     "The old primary becomes a replica, and no commit is lost. Ctrl-C calls it off while it is "
-     "still being prepared. " DEFER_ABOUT,
+     "Moves the primary role to a replica while the cluster is healthy, for example before "
+     "maintenance. The old primary becomes a replica, and no commit is lost. If the primary is "
+     "down, use `failover` instead. Ctrl-C cancels a switchover that is still being prepared. "
+     DEFER_ABOUT,
      {"switchover --candidate n2"},
-     "All sessions on the old primary end, their open transactions are rolled back, and writes "
-     "stop for a moment. Unlogged tables are empty afterwards."},
+     "All sessions on the old primary are disconnected, their open transactions are rolled back, "
+     "and writes stop briefly. Unlogged tables are empty afterwards."},
     {"failover",
-     "Makes the replica that you name the primary. Use it when the primary is lost and no replica "
-     "takes over by itself. While the primary is healthy, use `switchover`.",
+     "Promotes the replica that you specify, even if that loses commits. You rarely need this "
+     "command, because failover is normally automatic. Use it only when the primary is down and "
+     "no replica has taken over; `list` shows why none has. If the primary is still running, use "
+     "`switchover` instead, which loses no commits. A majority of the members must be running. If "
+     "most of them are permanently lost, use `recover`.",
      {"failover --candidate n2", "failover --candidate n2 --force --without-quorum"},
-     "Commits that the candidate has not received are lost, even with synchronous_mode. In a "
-     "pause, or without a quorum, first make sure that the old primary is off, or there may be "
-     "two primaries."},
+     "Commits that the candidate has not received are lost, even with synchronous_mode. If the "
+     "cluster is paused or has no quorum, first make sure that the old primary is powered off, or "
+     "you may end up with two primaries."},
     {"restart",
-     "Restarts PostgreSQL, for example for a new parameter or minor version. Without MEMBER it "
-     "restarts the replicas in turn and the primary last, and stops at the first failure. " DEFER_ABOUT,
+     "Restarts PostgreSQL, for example to apply a parameter change or a minor version update. "
+     "Without MEMBER, it restarts the replicas one at a time and the primary last, and stops at "
+     "the first failure. " DEFER_ABOUT,
      {"restart ha n3", "restart ha --pending --switchover"},
-     "All sessions on a restarted member end. Nobody can write while the primary restarts; "
-     "--switchover shortens that time."},
+     "All sessions on a restarted member are disconnected. Clients cannot write while the primary "
+     "restarts; --switchover shortens that time."},
     {"restart-daemon",
-     "Replaces the pgbaton daemon of this machine, for example after a new version was installed. "
-     "PostgreSQL and its sessions keep running. It needs root and systemd.",
+     "Restarts the pgbaton daemon on this machine, for example after you install a new version. "
+     "PostgreSQL keeps running, and its sessions stay connected. The command requires root and "
+     "systemd.",
      {"restart-daemon"},
-     "On the primary, a new daemon that needs more than half of ttl to start may cause a "
-     "failover."},
+     "On the primary, a failover may occur if the new daemon takes more than half of ttl to "
+     "start."},
     {"backup",
-     "Run this on a node. `enable` checks that the node can write to the repository of pgBackRest: "
-     "DIR, or else the one in pgbackrest.conf. When it has run on each node, the primary archives "
-     "its WAL and makes a backup every day. `list` shows the backups. `now` makes one, on the "
-     "node of the primary. There `verify` reads the whole repository, and fails if a file is damaged or lost. "
-     "`test` restores the end of the archive into a scratch directory, reads from each database, and "
-     "removes the copy. With --stanza it also runs on a machine that is no node.",
+     "Manages backups with pgBackRest. Run it on a node. `enable` checks that the node can write "
+     "to the repository, which is DIR or else the one in pgbackrest.conf. Once you have run it on "
+     "every node, the primary archives its WAL and takes a backup every day. `list` shows the "
+     "backups. `now` takes a backup, and `verify` reads the whole repository and fails if a file "
+     "is damaged or missing; run these two on the primary's node. `test` restores to the end of "
+     "the archive in a scratch directory, reads from each database, and removes the copy. With "
+     "--stanza, `test` also runs on a machine that is not a node.",
      {"backup enable /srv/backup --restart", "backup list", "backup now"},
-     "--restart restarts PostgreSQL on each member, which ends its sessions. While the repository "
-     "cannot be reached, WAL piles up on the disk of the primary."},
+     "--restart restarts PostgreSQL on each member, which disconnects its sessions. While the "
+     "repository is unreachable, WAL accumulates on the primary's disk."},
     {"pgbackrest",
-     "Run this on a node. It runs a command of pgBackRest as the user postgres, with the stanza, "
-     "the repository and the data directory of this node, even while the cluster is down. Your own "
-     "options win. The exit status is that of pgBackRest.",
+     "Runs a pgBackRest command as the user postgres, with the stanza, repository and data "
+     "directory of this node. Run it on a node; it works even while the cluster is down. Options "
+     "that you specify take precedence. It exits with pgBackRest's status.",
      {"pgbackrest info", "pgbackrest check"},
-     "`expire` and `stanza-delete` remove backups, and `stop` stops the archive. `restore` needs "
-     "a --pg1-path, and is only for a copy."},
+     "`expire` and `stanza-delete` remove backups, and `stop` stops WAL archiving. `restore` "
+     "requires --pg1-path, and is only for restoring a separate copy."},
     {"upgrade",
-     "Upgrades the cluster to a new major version of PostgreSQL, with pg_upgrade. Install that "
-     "version and run --check on each node. Then begin on the primary, which shows a command for "
-     "the other nodes.",
+     "Upgrades the cluster to a new major version of PostgreSQL with pg_upgrade. First install "
+     "that version and run this command with --check on each node. Then start the upgrade on the "
+     "primary, which prints the command to run on the other nodes.",
      {"upgrade --to 18 --check", "upgrade --to 18"},
-     "Nobody can write during the upgrade. --back loses what was written since the upgrade. "
-     "--done deletes the old data, and after it or with --no-way-back you cannot go back. Make a "
-     "backup first."},
+     "Clients cannot write during the upgrade. --back discards everything written since the "
+     "upgrade. --done deletes the old data. After --done, or with --no-way-back, you cannot roll "
+     "back. Take a backup first."},
     {"restore",
-     "Takes the data back to a point in time, from the backups of pgBackRest. With --into it starts "
-     "a copy, and leaves the cluster as it is. Without it the whole cluster goes back: run that on "
-     "the node of the primary. It first says which backup it takes and what will be gone.",
+     "Restores the data to a point in time from the pgBackRest backups. With --into, it starts a "
+     "separate copy and leaves the cluster unchanged. Without --into, it restores the whole "
+     "cluster in place, and must run on the primary's node. It first shows which backup it will "
+     "use and what will be lost.",
      {"restore --to 2026-08-01T03:00+02:00 --into /var/lib/postgresql/copy",
       "restore --to 2026-08-01T03:00+02:00"},
-     "Without --into the cluster loses all later commits and its replication slots, and the "
-     "replicas are copied anew. The data of before stay for --undo, until --done deletes them."},
+     "Without --into, the cluster loses all later commits and its replication slots, and the "
+     "replicas are rebuilt. The previous data is kept for --undo until you delete it with --done."},
     {"reload",
-     "Makes the daemons read their settings files again. Run it after you have edited such a "
-     "file. Without MEMBER it reloads all members.",
+     "Makes the daemons reload their settings files. Run it after you edit one of these files. "
+     "Without MEMBER, it reloads all members.",
      {"reload ha"},
-     "New settings take effect at once, so a mistake in pg_hba can lock clients out. A daemon "
-     "that could not start with its file keeps its old settings. It takes a file with a lesser "
-     "mistake, such as a wrong site or vip, and may then run without that setting. The command "
-     "names the mistake, and fails unless the daemon had it already."},
+     "New settings take effect immediately, so an error in pg_hba can lock clients out. If the "
+     "file has an error that would prevent the daemon from starting, the daemon keeps its old "
+     "settings. With a minor error, such as an invalid site or vip, it loads the file and may run "
+     "without that setting. The command reports the error, and fails unless the error was already "
+     "present before the reload."},
     {"reinit",
-     "Replaces the data of a replica by a new copy. Use it when `list` says that the replica "
-     "cannot follow the primary, or when its files are damaged.",
+     "Replaces the data of a replica with a fresh copy. Use it when `list` reports that the "
+     "replica cannot follow the primary, or when its files are damaged.",
      {"reinit ha n3 --wait"},
-     "It deletes the data directory of that replica before it copies. Until the copy is complete, "
-     "the replica serves no reads and cannot take over."},
+     "It deletes the replica's data directory before copying. Until the copy is complete, the "
+     "replica cannot serve reads or take over."},
     {"ok-to-stop",
-     "Ends with status 0 if this node, or the named member, may stop now: the others keep a "
-     "majority and a primary, commits go on, no replica is missed for a second copy of them, and the archive gets no gap. Otherwise it says why "
-     "not, and ends with 1. " DEFER_ABOUT,
+     "Checks whether it is safe to stop this node, or MEMBER, now. It is safe if the other nodes "
+     "keep a majority and a primary, commits can continue, the node is not needed for a second "
+     "copy of new commits, and the WAL archive will have no gap. The command then exits with "
+     "status 0. Otherwise it prints the reason and exits with status 1. " DEFER_ABOUT,
      {"ok-to-stop", "ok-to-stop --wait --timeout 120"},
-     "None. But it reserves nothing, so ask for one node at a time."},
+     "None. However, the answer assumes that no other node stops, so check and stop one node at a "
+     "time."},
     {"flush",
-     "Cancels a restart or a switchover that was scheduled with --scheduled. It also calls off a "
+     "Cancels a restart or switchover that was scheduled with --scheduled. It also cancels a "
      "switchover that is still being prepared.",
      {"flush ha switchover", "flush ha n3 restart"},
-     "None for the data. Settings that wait for the cancelled restart stay pending."},
+     "None for the data. Settings that were waiting for the cancelled restart remain pending."},
     {"member",
-     "Changes which nodes the cluster has. `add` and `replace` show a code, with which the new "
-     "machine runs `pgbatonctl join`. `replace` is for a member whose machine is lost.",
+     "Lists, adds, replaces or removes the nodes of the cluster. `add` and `replace` print a "
+     "secret code. Run `pgbatonctl join` on the new machine, and enter that code. Use `replace` "
+     "for a member whose machine is permanently lost.",
      {"member list", "member add n4=10.0.0.4", "member remove n3"},
-     "With fewer members the cluster survives fewer failures: with two there is no automatic "
-     "failover. A removed node still knows the passwords of the cluster."},
+     "A cluster with fewer members tolerates fewer failures. With only two, there is no automatic "
+     "failover. A removed node still has the cluster's passwords."},
     {"recover",
-     "The last resort when a majority of the nodes is lost for good, so that there is no quorum. "
-     "Run it on the remaining node with the newest data, which `list` names. That node becomes the "
-     "primary. It refuses if it knows that another node has served since its own data ended. "
-     "If no remaining node has a Raft store, or a machine is missing at the first start, the nodes "
-     "wait for their partners. Then run it with --new-cluster on one of them.",
+     "Use this as a last resort, when the cluster has no quorum because a majority of the nodes "
+     "is permanently lost. Run it on the surviving node with the newest data, which `list` shows. "
+     "That node becomes the primary. The command refuses if it knows that another node served as "
+     "the primary later, and so has newer data. If no surviving node has a Raft store, or if a "
+     "machine is missing when a new cluster first starts, the nodes wait for the missing ones. In "
+     "that case, run it with --new-cluster on one of the waiting nodes.",
      {"recover", "recover --new-cluster"},
-     "Commits that only the lost nodes had are lost. If those nodes still run, for example behind "
-     "a broken network, there may be two primaries. Make sure that they are off."},
+     "Commits that existed only on the lost nodes are lost. If those nodes are still running, for "
+     "example behind a network partition, you may end up with two primaries. Make sure that they "
+     "are powered off."},
     {"remove",
-     "Deletes what pgbaton has stored about the cluster on this node, so that a new cluster can "
-     "begin, for example from a backup. PostgreSQL's data stay. Stop all daemons first. To take "
-     "one node out of a cluster, use `member remove`.",
+     "Deletes the cluster state that pgbaton stores on this node, so that you can create a new "
+     "cluster, for example from a backup. PostgreSQL's data is kept. Stop all daemons first. To "
+     "remove one node from a cluster, use `member remove` instead.",
      {"remove ha"},
-     "The configuration and the history of the cluster are gone afterwards; `state dump` saves "
-     "them. Run it on every node before you start a daemon, or the old cluster may replace the "
-     "data of this node."},
+     "The cluster's configuration and history are deleted; save them first with `state dump`. Run "
+     "the command on every node before you start any daemon, or the old cluster may overwrite "
+     "this node's data."},
     {"pause",
-     "Begins the maintenance mode, in which pgbaton neither starts, stops nor promotes PostgreSQL "
-     "by itself. Use it to work on PostgreSQL by hand.",
+     "Puts the cluster in maintenance mode, in which pgbaton does not automatically start, stop "
+     "or promote PostgreSQL. Use it when you need to manage PostgreSQL manually.",
      {"pause --wait"},
-     "Until `resume`, no replica takes over if the primary is lost, and a primary that is cut off "
-     "is not fenced."},
+     "Until you run `resume`, no replica takes over if the primary fails, and a primary that is "
+     "cut off from the other nodes is not fenced."},
     {"resume",
-     "Ends the maintenance mode that `pause` has begun, so that pgbaton manages PostgreSQL again. "
-"While a restore or an upgrade holds the pause, it refuses without --force.",
+     "Ends the maintenance mode that `pause` started, so that pgbaton manages PostgreSQL again. "
+     "If an unfinished restore or upgrade paused the cluster, the command requires --force.",
      {"resume --wait"},
-     "It starts a PostgreSQL that you have stopped, and restarts a replica that you have started. "
-     "What was written on a replica that you have promoted by hand is discarded."},
+     "pgbaton starts any PostgreSQL that you stopped, and restarts any replica that you started "
+     "manually. If you promoted a replica manually, everything written to it is discarded."},
     {"invite-cluster",
-     "Lets the nodes of a second site in, shows a code for `setup --standby-of`, and makes a slot.",
+     "Prepares this cluster for a standby cluster at a second site. It allows the nodes of that "
+     "site to connect, creates a replication slot for them, and prints a secret code for `setup "
+     "--standby-of`.",
      {"invite-cluster b b1=10.2.0.1 b2=10.2.0.2 b3=10.2.0.3"},
-     "That site gets the passwords of PostgreSQL and the secret of the certificate authority."},
+     "The second site receives the PostgreSQL passwords and the secret of the certificate "
+     "authority."},
     {"admit",
      "Adds a rule to pg_hba on all nodes, in the position where it takes effect, or removes one. "
      "NET is a network such as 10.1.0.0/24, or samenet for the networks of the nodes. Without "
@@ -262,55 +291,56 @@ static const struct help {
      "after --reject and --remove. A change that would lock out a member is refused."},
     {"demote-cluster",
      "Turns this cluster into a standby cluster, which replicates from another cluster or from "
-     "its WAL archive. Use it to move the primary to that cluster, or when a lost cluster is back.",
+     "that cluster's WAL archive. Use it to move the primary to the other cluster, or when this "
+     "cluster comes back after an outage in which the other one took over.",
      {"demote-cluster --host 10.2.0.1,10.2.0.2,10.2.0.3"},
-     "This cluster takes no more writes. If the other one has a primary already, commits that "
-     "only this cluster has are lost."},
+     "This cluster stops accepting writes. If the other cluster already has a primary, commits "
+     "that exist only on this cluster are lost."},
     {"promote-cluster",
-     "Turns this standby cluster into a cluster with a primary of its own. Use it when the other "
-     "site is lost, or after `demote-cluster` there.",
+     "Promotes this standby cluster, so that it has its own primary and accepts writes. Use it "
+     "when the other site is lost, or after you run `demote-cluster` there.",
      {"promote-cluster"},
-     "If the other cluster still has a primary, both take writes (split brain), so stop or demote it "
-     "first. Commits that it has not sent yet are lost."},
+     "If the other cluster still has a primary, both accept writes (split brain), so stop or "
+     "demote it first. Commits that it has not yet sent are lost."},
     {"show-config",
-     "Prints the configuration that all nodes share, as YAML. `edit-config` changes it. What "
-     "belongs to one node is in the settings file of that node.",
+     "Prints the configuration that all nodes share, as YAML. To change it, use `edit-config`. "
+     "Settings that apply to only one node are in that node's settings file.",
      {"show-config"},
      ONLY_READS},
     {"settings",
-     "Changes keys in the settings file of this node, and brings them into effect: by a reload, "
-     "or by a new daemon while PostgreSQL runs on. Run it as root on each node that is to change. "
-     "For a secret, give only its key, and the command asks for the value. If the daemon refuses "
-     "the change, the old file comes back.",
+     "Changes keys in this node's settings file and applies them, by a reload or by restarting "
+     "the daemon. PostgreSQL keeps running. Run it as root on each node that you want to change. "
+     "For a secret, specify only the key, and the command prompts for the value. If the daemon "
+     "rejects the change, the old file is restored.",
      {"settings set tags.nofailover=true", "settings set --check vip=10.0.0.60/24",
       "settings unset tags.nofailover"},
-     "Taking a virtual IP (VIP) from the primary ends the sessions there, and the first VIP "
-     "restarts the service. The command asks before either."},
+     "Removing a virtual IP (VIP) from the primary disconnects the sessions there, and adding the "
+     "first VIP restarts the service. The command asks for confirmation in both cases."},
     {"secrets",
-     "`rotate` makes new passwords while the cluster serves. The names are superuser, "
-     "replication, rewind, api and raft, and the default is all that the cluster has. Run it as "
-     "root on one node, and then as it says on each other node. `repair`, as root on the primary, "
-     "gives the cluster's roles the passwords of the settings again.",
+     "`rotate` replaces the cluster's passwords without downtime. Specify any of superuser, "
+     "replication, rewind, api and raft; the default is all that the cluster uses. Run it as root "
+     "on one node, and then follow its instructions on each other node. `repair` resets the "
+     "passwords of the cluster's roles to those in the settings. Run it as root on the primary.",
      {"secrets rotate --check", "secrets rotate --from 10.0.0.1", "secrets repair"},
-     "Your own jobs that use one of the former passwords cannot log in any more."},
+     "Any of your own jobs that use an old password can no longer log in."},
     {"edit-config",
      "Changes the configuration that all nodes share, such as ttl, synchronous_mode and "
-     "parameters of PostgreSQL. Without options it opens an editor. It shows the difference, and "
-     "names the members that will need a restart.",
+     "PostgreSQL parameters. Without options, it opens an editor. It shows a diff, and lists the "
+     "members that will need a restart.",
      {"edit-config -p max_connections=200", "edit-config -s synchronous_mode=quorum"},
-     "A change takes effect on all nodes. A mistake in pg_hba can lock clients out, and without "
-     "synchronous_mode a failover may lose commits. --replace removes each setting that its file "
-     "lacks."},
+     "A change takes effect on all nodes. An error in pg_hba can lock clients out, and without "
+     "synchronous_mode a failover may lose commits. --replace removes every setting that is not "
+     "in the file."},
     {"state",
-     "`dump` prints the configuration, members and history of the cluster. Keep that with your "
-     "backups. It contains secrets, so save it with `umask 077`. `load` puts the configuration "
-     "from such a file into a cluster that was built anew.",
+     "`dump` prints the cluster's configuration, members and history. Keep the output with your "
+     "backups. It contains secrets, so save it with `umask 077`. `load` applies the configuration "
+     "from such a file to a cluster that you have rebuilt.",
      {"state dump >state.yaml", "state load state.yaml"},
-     "`load` replaces the configuration of the cluster. The file has none of PostgreSQL's data, "
-     "so it is no backup."},
+     "`load` replaces the cluster's configuration. The file contains no PostgreSQL data, so it is "
+     "not a backup."},
     {"help",
-     "Lists all commands. With the name of a command it explains that one, as the option --help "
-     "behind that command does. It needs neither settings nor a cluster.",
+     "Lists all commands. With a command name, it explains that command, just as `COMMAND --help` "
+     "does. It works without settings or a cluster.",
      {"help switchover"},
      "None. It does not run the command."},
 };

@@ -20,10 +20,10 @@ enum group {
 };
 
 static const char *const group_headings[] = {
-    [LOOK] = "Look at the cluster",
-    [OPERATE] = "Operate it",
+    [LOOK] = "Inspect the cluster",
+    [OPERATE] = "Operate the cluster",
     [BACK_UP] = "Back up and restore",
-    [REPAIR] = "Repair it after a fault",
+    [REPAIR] = "Recover from a failure",
     [SET_UP] = "Set up, upgrade or remove nodes",
     [STANDBY] = "Run a standby cluster for disaster recovery",
     [ASK] = "Get help",
@@ -39,57 +39,58 @@ static const struct command_row {
     ctl_command *run;
     const char *purpose;
 } commands[] = {
-    {LOOK, "list", cmd_list, "show the members"},
-    {LOOK, "check", cmd_check, "find what is wrong, and say what helps"},
-    {LOOK, "why", cmd_why, "explain the last change of the primary"},
-    {LOOK, "history", cmd_history, "show the changes of the primary"},
-    {LOOK, "ok-to-stop", cmd_ok_to_stop, "ask whether this node may stop or reboot now"},
-    {LOOK, "topology", cmd_topology, "show the members as a tree below the leader"},
+    {LOOK, "list", cmd_list, "show the members with their role, state and lag"},
+    {LOOK, "check", cmd_check, "find problems, and report how to fix them"},
+    {LOOK, "why", cmd_why, "explain the last failover or switchover"},
+    {LOOK, "history", cmd_history, "list past failovers and switchovers"},
+    {LOOK, "ok-to-stop", cmd_ok_to_stop, "check whether it is safe to stop or reboot this node"},
+    {LOOK, "topology", cmd_topology, "show the members as a replication tree"},
     {LOOK, "dsn", cmd_dsn, "print a connection string"},
     {LOOK, "query", cmd_query, "run SQL on a member"},
 
-    {OPERATE, "switchover", cmd_switchover, "change the primary without loss, now or later"},
+    {OPERATE, "switchover", cmd_switchover, "change the primary without data loss, now or later"},
     {OPERATE, "restart", cmd_restart, "restart PostgreSQL on members"},
-    {OPERATE, "reload", cmd_reload, "reload the settings of members"},
+    {OPERATE, "reload", cmd_reload, "reload the settings files of members"},
     {OPERATE, "show-config", cmd_show_config, "print the cluster's configuration"},
     {OPERATE, "edit-config", cmd_edit_config, "change the cluster's configuration"},
     {OPERATE, "admit", cmd_admit, "allow or reject clients (edits the pg_hba rules)"},
-    {OPERATE, "settings", cmd_settings, "change the settings file of this node"},
-    {OPERATE, "secrets", cmd_secrets, "rotate the cluster's passwords, or repair them"},
-    {OPERATE, "pause", cmd_pause, "switch automatic failover off"},
-    {OPERATE, "resume", cmd_resume, "switch automatic failover on"},
+    {OPERATE, "settings", cmd_settings, "change this node's settings file"},
+    {OPERATE, "secrets", cmd_secrets, "rotate or repair the cluster's passwords"},
+    {OPERATE, "pause", cmd_pause, "disable automatic failover (maintenance mode)"},
+    {OPERATE, "resume", cmd_resume, "enable automatic failover again"},
     {OPERATE, "flush", cmd_flush, "cancel a scheduled restart or switchover"},
 
-    {BACK_UP, "backup", cmd_backup, "turn backups on, list, verify or test them, or make one"},
-    {BACK_UP, "restore", cmd_restore, "point-in-time recovery (PITR), also into a copy"},
-    {BACK_UP, "pgbackrest", cmd_pgbackrest, "run pgBackRest with the stanza of the cluster"},
-    {BACK_UP, "state", cmd_state, "save the cluster's configuration, or load it"},
+    {BACK_UP, "backup", cmd_backup, "enable, take, list, verify or test backups"},
+    {BACK_UP, "restore", cmd_restore, "point-in-time recovery (PITR), in place or into a copy"},
+    {BACK_UP, "pgbackrest", cmd_pgbackrest, "run pgBackRest with the cluster's stanza"},
+    {BACK_UP, "state", cmd_state, "save or load the cluster's configuration"},
 
-    {REPAIR, "failover", cmd_failover, "promote a replica when the primary is lost"},
+    {REPAIR, "failover", cmd_failover, "promote a replica manually when the primary is down"},
     {REPAIR, "reinit", cmd_reinit, "rebuild replicas from scratch"},
-    {REPAIR, "lost", cmd_lost, "show transactions that failovers have lost"},
-    {REPAIR, "recover", cmd_recover, "go on with one node when the quorum is lost"},
+    {REPAIR, "lost", cmd_lost, "show transactions that were lost in a failover"},
+    {REPAIR, "recover", cmd_recover, "continue with one node after losing the majority"},
 
-    {SET_UP, "setup", cmd_setup, "begin a new cluster on this machine"},
-    {SET_UP, "join", cmd_join, "make this machine a node of a cluster"},
-    {SET_UP, "adopt", cmd_adopt, "take a cluster over from Patroni"},
-    {SET_UP, "member", cmd_member, "show, add, replace or remove nodes"},
-    {SET_UP, "tls", cmd_tls, "turn on TLS, or print the certificate authority"},
-    {SET_UP, "tune", cmd_tune, "fit PostgreSQL to the machines; use the watchdog"},
-    {SET_UP, "pgbouncer", cmd_pgbouncer, "turn connection pooling on or off on this node"},
+    {SET_UP, "setup", cmd_setup, "create a new cluster, starting with this machine"},
+    {SET_UP, "join", cmd_join, "add this machine to a cluster"},
+    {SET_UP, "adopt", cmd_adopt, "migrate a running cluster from Patroni"},
+    {SET_UP, "member", cmd_member, "list, add, replace or remove nodes"},
+    {SET_UP, "tls", cmd_tls, "enable TLS, or print the CA certificate"},
+    {SET_UP, "tune", cmd_tune, "tune PostgreSQL for the hardware; set up the watchdog"},
+    {SET_UP, "pgbouncer", cmd_pgbouncer, "enable or disable connection pooling on this node"},
     {SET_UP, "upgrade", cmd_upgrade, "upgrade PostgreSQL to a new major version"},
     {SET_UP, "restart-daemon", cmd_restart_daemon,
-     "replace the daemon here, while PostgreSQL runs on"},
+     "restart this node's daemon without stopping PostgreSQL"},
     {SET_UP, "remove", cmd_remove, "delete the state of a stopped cluster on this node"},
 
-    {STANDBY, "invite-cluster", cmd_invite_cluster, "let a second site become a standby cluster"},
+    {STANDBY, "invite-cluster", cmd_invite_cluster,
+     "allow a second site to become a standby cluster"},
     {STANDBY, "promote-cluster", cmd_promote_cluster,
-     "give a standby cluster a primary of its own"},
+     "promote a standby cluster so that it accepts writes"},
     {STANDBY, "demote-cluster", cmd_demote_cluster,
-     "turn the cluster into a standby of another one"},
+     "turn this cluster into a standby of another one"},
 
     {ASK, "help", run_help, "list the commands, or explain one"},
-    {ASK, "support", cmd_support, "collect what a supporter needs, in one file"},
+    {ASK, "support", cmd_support, "collect diagnostics in one file for a support request"},
     {ASK, "version", cmd_version, "print versions"},
 };
 /* clang-format on */
@@ -115,7 +116,8 @@ static int help(const struct options_spec specs[], size_t spec_count, bool mista
         print_group((enum group)group, stream);
     }
     (void)fputs(
-        "\n" CTL_NAME " help COMMAND explains a command, with an example and its danger.\n",
+        "\n"
+        "Run \"" CTL_NAME " help COMMAND\" for a command's options, examples and risks.\n",
         stream);
     return status;
 }
@@ -131,20 +133,21 @@ static const struct command_row *find(const char *name)
 }
 
 /* Commands that people look for, and that do not exist here. */
+/* clang-format off */
 static const struct {
     const char *name;
     const char *instead;
 } missing[] = {
-    {"status",  "\"list\" shows the members, and \"check\" finds what is wrong"             },
+    {"status", "\"list\" shows the members, and \"check\" reports problems"},
     {"promote",
-     "\"switchover\" makes another member the primary. If there is no primary: \"failover\""},
-    {"demote",  "\"switchover\" makes another member the primary"                           },
-    {"start",
-     "\"systemctl start pgbaton\" on the node starts the daemon, and this starts PostgreSQL"},
-    {"stop",    "\"systemctl stop pgbaton\" on the node stops the daemon and PostgreSQL, and another "
-             "node takes\n"
-             "over. After \"pause\" you may stop PostgreSQL alone"              },
+     "\"switchover\" makes another member the primary. If there is no primary, use \"failover\""},
+    {"demote", "\"switchover\" makes another member the primary"},
+    {"start", "\"systemctl start pgbaton\" on the node starts the daemon, which starts PostgreSQL"},
+    {"stop",
+     "\"systemctl stop pgbaton\" on the node stops the daemon and PostgreSQL, and another node "
+     "takes\nover. To stop only PostgreSQL, run \"pause\" first"},
 };
+/* clang-format on */
 
 static int no_command(const char *typed)
 {
@@ -157,7 +160,7 @@ static int no_command(const char *typed)
     (void)fprintf(stderr, "There is no command \"%s\".", typed);
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         if (text_is_near(typed, commands[i].name)) {
-            (void)fprintf(stderr, " Do you mean \"%s\"?", commands[i].name);
+            (void)fprintf(stderr, " Did you mean \"%s\"?", commands[i].name);
         }
     }
     (void)fprintf(stderr, "\nUsage: %s --help shows all commands.\n", CTL_NAME);
@@ -261,13 +264,14 @@ int main(int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "config-file", 'c', &file, "FILE",
-            "the settings of the daemon, or a file with the same keys"),
+            "the daemon's settings file, or a file with the same keys"),
         OPTION_VALUE(
-            "hosts", 'd', &hosts, "URL[,URL...]", "ask these nodes, and not those of the settings"),
+            "hosts", 'd', &hosts, "URL[,URL...]",
+            "contact these nodes instead of those in the settings"),
         OPTION_VALUE("dcs-url", 0, &hosts, "URL", NULL),
         OPTION_VALUE("dcs", 0, &hosts, "URL", NULL),
         OPTION_VALUE("cacert", 0, &cacert, "FILE", "trust this certificate authority (CA)"),
-        OPTION_FLAG("insecure", 'k', &insecure, "accept any certificate"),
+        OPTION_FLAG("insecure", 'k', &insecure, "do not verify the server's certificate"),
         OPTION_FLAG("version", 0, &version, "print the version of this program"),
     };
     const struct command_row *command = NULL;
