@@ -48,7 +48,7 @@ enum status client_create(
 
     *client = NULL;
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
-        return ERR(err, IO, "could not start the HTTP library");
+        return ERR(err, IO, "could not initialize the HTTP library");
     }
     made = calloc(1, sizeof *made);
     if (made == NULL) {
@@ -346,19 +346,19 @@ static const char *hint(CURLcode code, const char *url)
     const bool is_tls = text_starts_with(url, "https:");
 
     if (code == CURLE_UNSUPPORTED_PROTOCOL && !text_starts_with(url, "http")) {
-        return "; there is no store beside the nodes, so give the address of a node, such as "
+        return "; there is no separate DCS, so specify the address of a node, such as "
                "http://10.0.0.1:8008";
     }
     switch ((int)code) {
     case CURLE_PEER_FAILED_VERIFICATION:
-        return "; name the authority that signed it with --cacert or in ctl.cacert, or use -k";
+        return "; specify the CA that signed it with --cacert or ctl.cacert, or use -k";
     case CURLE_SSL_CONNECT_ERROR:
     case CURLE_OPERATION_TIMEDOUT:
-        return is_tls ? "; if the node speaks plain HTTP, write http://" : "";
+        return is_tls ? "; if the node uses plain HTTP, specify http://" : "";
     case CURLE_GOT_NOTHING:
     case CURLE_RECV_ERROR:
     case CURLE_UNSUPPORTED_PROTOCOL:
-        return is_tls ? "" : "; if the node speaks TLS, write https://";
+        return is_tls ? "" : "; if the node uses TLS, specify https://";
     default:
         return "";
     }
@@ -379,7 +379,7 @@ static enum status perform(
     }
     exchange->is_unverified = code == CURLE_PEER_FAILED_VERIFICATION;
     if (exchange->too_large) {
-        return ERR(err, INVALID, "%s: the answer is too large to come from a node", url);
+        return ERR(err, INVALID, "%s: the response is too large to come from a node", url);
     }
     if (curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent_bytes) == CURLE_OK && sent_bytes > 0) {
         return ERR(
@@ -387,7 +387,7 @@ static enum status perform(
             message[0] != '\0' ? message : curl_easy_strerror(code),
             text_equal(request->method, "GET")
                 ? hint(code, url)
-                : "; it may have been carried out, so look at `" CTL_NAME " list`");
+                : "; the request may have been carried out, so check `" CTL_NAME " list`");
     }
     return ERR(
         err, IO, "%s: %s%s", url, message[0] != '\0' ? message : curl_easy_strerror(code),

@@ -249,7 +249,7 @@ long ctl_health(struct ctl *ctl, const char *base, const char *path)
 static enum status get_from_any(
     struct ctl *ctl, const char *path, struct reading *reading, struct err *err)
 {
-    enum status status = ERR(err, NOT_FOUND, "no address of a node is known");
+    enum status status = ERR(err, NOT_FOUND, "no node address is known");
     bool was_answered = false;
 
     for (uint32_t i = 0; status != STATUS_OK && i < ctl->nodes.count; i++) {
@@ -265,14 +265,17 @@ static enum status get_from_any(
     }
     if (status != STATUS_OK && ctl->settings.no_nodes && ctl->settings.path != NULL) {
         err_add_context(
-            err, "%s names no node (give it ctl.hosts, or use -d HOST), and this machine has none",
+            err,
+            "%s lists no nodes (set ctl.hosts there, or use -d HOST), and none was found on this "
+            "machine",
             ctl->settings.path);
     } else if (status != STATUS_OK && ctl->settings.no_nodes) {
         err_add_context(
-            err, "no settings name the nodes (use -c FILE or -d HOST), and this machine has none");
+            err, "no settings file lists the nodes (use -c FILE or -d HOST), and none was found on "
+                 "this machine");
     }
     if (status != STATUS_OK && ctl->nodes.count > 1 && !was_answered) {
-        err_add_context(err, "none of %u nodes answers; the last one", ctl->nodes.count);
+        err_add_context(err, "none of the %u nodes responded; last error", ctl->nodes.count);
     }
     return status;
 }
@@ -295,7 +298,8 @@ enum status ctl_get_config(struct ctl *ctl, struct node **config, bool *is_maske
     } else if (status == STATUS_OK && reading.is_masked) {
         return ERR(
             err, REFUSED,
-            "this command needs the whole configuration, but its secrets are masked; " CTL_UNMASK);
+            "this command requires the whole configuration, but its secrets are "
+            "masked; " CTL_UNMASK);
     }
     return hand_out(status, &reading, config, NULL);
 }
@@ -328,8 +332,8 @@ enum status ctl_choose_own_node(struct ctl *ctl, struct node **state, struct err
     if (url == NULL) {
         return ERR(
             err, INVALID,
-            "this command acts on one node, and the settings do not say on which; name it with -d "
-            "HOST before the command, or give the settings of that node with -c FILE");
+            "this command acts on one node, and the settings do not identify one; specify -d HOST "
+            "before the command, or that node's settings file with -c FILE");
     }
     memmove(ctl->nodes.urls[0], url, strlen(url) + 1);
     ctl->nodes.count = 1;
@@ -341,8 +345,8 @@ enum status ctl_choose_own_node(struct ctl *ctl, struct node **state, struct err
     if (wanted[0] != '\0' && !text_equal(wanted, name)) {
         return ERR(
             err, INVALID,
-            "the settings are those of \"%s\", but \"%s\" answers at %s; correct "
-            "restapi.connect_address, or name the node with -d HOST",
+            "the settings belong to \"%s\", but \"%s\" responds at %s; correct "
+            "restapi.connect_address, or specify the node with -d HOST",
             wanted, name, ctl->nodes.urls[0]);
     }
     ctl->only_node = name;
@@ -395,11 +399,11 @@ static enum status refuse_name(
     if (member_find(cluster, name) != NULL) {
         return ERR(
             err, INVALID,
-            "\"%s\" is a member, not a cluster; the cluster is \"%s\", and its name comes first",
-            name, scope);
+            "\"%s\" is a member, not a cluster; specify the cluster name \"%s\" first", name,
+            scope);
     }
     if (strchr(name, '=') != NULL) {
-        return ERR(err, INVALID, "\"%s\" is not a cluster; write -s %s", name, name);
+        return ERR(err, INVALID, "\"%s\" is not a cluster; use -s %s", name, name);
     }
     return ERR(err, INVALID, "the nodes belong to cluster \"%s\", not \"%s\"", scope, name);
 }
@@ -527,7 +531,7 @@ enum status ctl_send(
     if (status != STATUS_OK) {
         goto out;
     }
-    status = ERR(err, IO, "no address of a node is known");
+    status = ERR(err, IO, "no node address is known");
     for (uint32_t i = 0; is_untouched(status, answer) && i < nodes.count; i++) {
         client_answer_deinit(answer);
         status = send_one(ctl, nodes.urls[i], ctl->only_node, request, body, answer, err);
@@ -599,7 +603,7 @@ int ctl_print(struct ctl *ctl)
 
     text_init(&ctl->text, ctl->text_memory, TEXT_BYTES);
     if (overflowed || tree_full(&ctl->tree)) {
-        return ctl_error("there is more to show than fits into memory");
+        return ctl_error("the output is too large to fit in memory");
     }
     return written ? CTL_OK : ctl_error("could not write to standard output");
 }

@@ -74,7 +74,7 @@ MUST_CHECK enum status ctl_get_config(
     struct ctl *ctl, struct node **config, bool *is_masked, struct err *err);
 
 #define CTL_UNMASK \
-    "run the command as root on a node whose daemon is running, or with the login of the API"
+    "run the command as root on a node whose daemon is running, or with the REST API login"
 
 /* Sends a GET to the node at this address, which is the base of a URL. `etag` as above. */
 MUST_CHECK enum status ctl_get_at(

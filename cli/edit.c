@@ -215,7 +215,7 @@ static void tell_if_overruled(const struct node *wanted, const struct node *own,
     tree_path(own, path);
     text_addf(
         out,
-        "%s has no effect on a node whose settings file has it, too, as %s does in line %u. "
+        "%s has no effect on a node whose settings file also sets it, as %s does in line %u. "
         "Change it there, and run reload\n",
         path, own->file, own->line);
 }
@@ -282,18 +282,21 @@ void edit_tell_edited_hba(const struct node *cluster, struct text *out)
         }
         text_addf(
             out,
-            "Warning: pg_hba.conf of %s was edited by hand. The edit can override "
+            "Warning: pg_hba.conf on %s was edited manually. The edit can override "
             "postgresql.pg_hba there.\n",
             name);
         text_add(
             out, is_set_aside
-                     ? "Some of its lines were set aside; the comments in that file say why.\n"
-                     : "It stays unless it has a mistake. An invalid line is set aside, and so are "
-                       "the manual lines below it\nthat admit logins. If only PostgreSQL detects "
-                       "the mistake, so are those above it.\n");
+                     ? "Some of its lines were set aside; the comments in that file explain why.\n"
+                     : "The edit is kept unless it has an error. An invalid line is set aside, as "
+                       "are the manual lines below it\n"
+                       "that allow logins. If only PostgreSQL detects the error, so are those "
+                       "above it.\n");
         if (can_be_taken) {
             text_addf(
-                out, "To make it the cluster's, run `" CTL_NAME " edit-config --take %s:pg_hba`.\n",
+                out,
+                "To apply it to the whole cluster, run `" CTL_NAME
+                " edit-config --take %s:pg_hba`.\n",
                 name);
         }
         text_addf(out, "To discard it, delete that file and run `" CTL_NAME " reload %s`.\n", name);
@@ -369,8 +372,8 @@ static void tell_days(
     if (wanted->keep == CONF_UNSET) {
         if (wanted->keep_days < before->keep_days) {
             text_add(
-                out, "Warning: backups that only auto_backup.keep_days has kept expire after this "
-                     "change\n");
+                out, "Warning: backups that were kept only because of auto_backup.keep_days expire "
+                     "after this change\n");
         }
         return;
     }
@@ -379,7 +382,7 @@ static void tell_days(
         text_addf(
             out,
             "Warning: auto_backup.keep_days is %lld, which keeps more full backups than "
-            "auto_backup.keep does. To free their room, lower that key too\n",
+            "auto_backup.keep does. To free their disk space, lower keep_days too\n",
             (long long)wanted->keep_days);
     }
 }
@@ -442,7 +445,7 @@ static void tell_reach(
             "Older backups expire%s\n",
             was.data, will_be.data,
             wanted->full_every_ms < before->full_every_ms
-                ? ". A bare number means seconds, so write 12h or 7d"
+                ? ". A number without a unit means seconds, so use 12h or 7d"
                 : "");
     }
 }

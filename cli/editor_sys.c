@@ -115,7 +115,7 @@ static enum status read_stdin(char **data, size_t *length, struct err *err)
     *length = fread(text, 1, TEXT_BYTES_MAX + 1, stdin);
     if (ferror(stdin) != 0 || *length > TEXT_BYTES_MAX) {
         free(text);
-        return ERR(err, INVALID, "could not read standard input, or there is too much of it");
+        return ERR(err, INVALID, "could not read standard input, or the input is too large");
     }
     text[*length] = '\0';
     *data = text;

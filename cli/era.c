@@ -71,11 +71,11 @@ bool era_confirm(const char *name, const char *what)
     char question[LINE_SIZE];
 
     (void)printf(
-        "Make sure of both, or there may be two primaries:\n"
-        "- The machines of the members that are not heard are off, or their services have been "
-        "stopped for over a minute. A machine that is frozen or cut off is not down.\n"
-        "- Nobody has run `recover` or `failover` on those machines.\n");
-    (void)snprintf(question, sizeof question, "Are both true? Is %.63s to %s?", name, what);
+        "To avoid two primaries, make sure of both points:\n"
+        "- Every unreachable member is powered off, or its service has been stopped for over a "
+        "minute. A machine that is frozen or cut off from the network does not count as down.\n"
+        "- No one has run `recover` or `failover` on those machines.\n");
+    (void)snprintf(question, sizeof question, "Are both true, and should %.63s %s?", name, what);
     return prompt_confirm(question);
 }
 
@@ -91,18 +91,18 @@ static bool is_last_primary_empty(struct ctl *ctl, const struct node *cluster)
         return false;
     }
     if (ctl_get_from(ctl, member, "/state", &state, &err) != STATUS_OK) {
-        (void)printf("The last primary %s does not tell whether it has data: %s\n", name, err.text);
+        (void)printf("Could not check whether the last primary %s has data: %s\n", name, err.text);
         return false;
     }
     if (!text_equal(member_field(tree_child(state, "postgresql"), "data"), "empty")) {
         (void)printf(
-            "The last primary %s runs without its Raft store, and may still have the newest data. "
-            "To keep them, see \"The last primary has lost its Raft store\" in "
+            "The last primary %s is running without its Raft store, and may still have the newest "
+            "data. To keep that data, see \"The last primary has lost its Raft store\" in "
             "recover.md.\n",
             name);
         return false;
     }
-    (void)printf("The last primary %s runs, and its data directory is empty.\n", name);
+    (void)printf("The last primary %s is running, and its data directory is empty.\n", name);
     return true;
 }
 
@@ -113,15 +113,14 @@ bool era_is_meant(
     const bool is_empty = is_last_primary_empty(ctl, cluster);
 
     if (options->force && !options->without_quorum && !is_empty) {
-        (void)ctl_error(
-            "nothing was changed: the cluster has no quorum, and if its last primary is only cut "
-            "off, a failover makes a second primary. Make sure that its machine is off, and then "
-            "add --without-quorum");
+        (void)ctl_error("nothing was changed: the cluster has no quorum, and if its last primary "
+                        "is only cut off from the network, a failover creates a second primary. "
+                        "Make sure that its machine is powered off, and then add --without-quorum");
         return false;
     }
     (void)printf(
-        "The cluster has no quorum, so it cannot know what the last primary wrote alone. That is "
-        "lost, in every mode.\n"
+        "The cluster has no quorum, so it cannot know what the last primary committed while it was "
+        "alone. Those commits will be lost, in every replication mode.\n"
         "Warning: if you replaced members while that primary was alone, it will not learn of this "
         "failover, and becomes a second primary when it boots. In that case keep its machine off "
         "the network until you have stopped its daemon and emptied its raft.data_dir.\n");
@@ -133,7 +132,7 @@ void era_put_discard(
 {
     if (options->discards) {
         (void)printf(
-            "All that other nodes have committed since the data of %s ended is lost. A node that "
+            "Commits on other nodes that are newer than the data of %s will be lost. A node that "
             "has such commits keeps them until you run \"%s reinit\" for it.\n",
             name, CTL_NAME);
         ctl_put_true(ctl, body, "discard_newer_data");
@@ -165,7 +164,7 @@ int era_fail_over(struct ctl *ctl, const char *candidate, const struct era_optio
         }
     }
     if (leads == NULL) {
-        return ctl_error("%s is not the primary yet; \"%s list\" says why", candidate, CTL_NAME);
+        return ctl_error("%s is not the primary yet; \"%s list\" shows why", candidate, CTL_NAME);
     }
     (void)printf("Successfully failed over to \"%s\"\n", candidate);
     return CTL_OK;

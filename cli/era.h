@@ -24,7 +24,7 @@ struct era_options {
     bool discards;       /* --discard-newer-data */
 };
 
-#define ERA_DISCARD_HELP "go on even if another node has newer data"
+#define ERA_DISCARD_HELP "continue even if another node has newer data"
 
 /* Says what a failover without a quorum loses, and asks. With `force` it asks nothing, and refuses
  * unless the last primary is said or seen to be harmless. `cluster` is the answer to GET /cluster.

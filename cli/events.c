@@ -10,5 +10,5 @@ enum status events_get(struct ctl *ctl, struct node **root, struct err *err)
         }
     }
     *root = NULL;
-    return ERR(err, NOT_FOUND, "no node that answers keeps events; use `history`");
+    return ERR(err, NOT_FOUND, "none of the reachable nodes records events; use `history`");
 }

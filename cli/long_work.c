@@ -18,8 +18,8 @@ bool long_work_parse(struct long_work_defer *defer, const char *scheduled)
 {
     defer->limit_ms = 0;
     if (defer->typed != NULL && scheduled != NULL) {
-        (void)ctl_error("--defer and --scheduled exclude each other, because only this command "
-                        "waits, and no daemon does; give one of them");
+        (void)ctl_error("--defer and --scheduled cannot be used together, because it is this "
+                        "command that waits, not the daemon");
         return false;
     }
     if (defer->typed != NULL && !duration_parse(defer->typed, &defer->limit_ms)) {
@@ -31,7 +31,7 @@ bool long_work_parse(struct long_work_defer *defer, const char *scheduled)
 
 static void add_running(const struct node *member, struct text *out)
 {
-    text_addf(out, "long work runs on %s: ", member_field(member, "name"));
+    text_addf(out, "long-running work on %s: ", member_field(member, "name"));
     visible_add(out, member_field(tree_child(member, "long_work"), "text"));
 }
 
@@ -39,8 +39,8 @@ static void add_doubt(const struct node *member, struct text *out)
 {
     text_addf(
         out,
-        "it is not known whether an index build or a migration runs on %s, because its daemon has "
-        "no recent look at the sessions",
+        "it is not known whether an index build or a migration is running on %s, because its "
+        "daemon has not checked the sessions recently",
         member_field(member, "name"));
 }
 
@@ -57,7 +57,7 @@ void long_work_warn(const struct node *member, bool tells_doubt)
     if (member_number(work, "count") > 0) {
         add_running(member, &text);
         (void)printf(
-            "Warning: %s. A stop of the primary ends it%s. Use --defer SECONDS to wait for it.\n",
+            "Warning: %s. Stopping the primary aborts it%s. Use --defer SECONDS to wait for it.\n",
             sentence,
             member_number(work, "index_builds") > 0 ? ", and leaves an invalid index" : "");
     } else if (tells_doubt && !member_flag(work, "known")) {
@@ -100,7 +100,7 @@ static enum long_work_answer ask_primary(
         struct err err;
 
         if (ctl_get_from(ctl, primary, "/cluster", &own, &err) != STATUS_OK) {
-            text_addf(why, "%s cannot be asked for its long work: %s", name, err.text);
+            text_addf(why, "could not check %s for long-running work: %s", name, err.text);
             return LONG_WORK_RUNS;
         }
         member = member_find(own, name);
@@ -116,7 +116,7 @@ static enum long_work_answer ask_primary(
     } while (await_more(&await));
     text_addf(
         why,
-        "it is not known whether long work runs on %s, because its daemon has not looked at the "
+        "it is not known whether %s has long-running work, because its daemon has not checked the "
         "sessions again",
         name);
     return LONG_WORK_RUNS;
@@ -136,8 +136,7 @@ enum long_work_answer long_work_ask(struct ctl *ctl, const struct node *member, 
 void long_work_add_timeout(const struct long_work_defer *defer, const char *why, struct text *out)
 {
     text_addf(
-        out,
-        "the time of --defer %s is over: %s; give more time, or leave out --defer to end that work",
+        out, "--defer %s timed out: %s; allow more time, or omit --defer to abort that work",
         defer->typed, why);
 }
 
@@ -149,12 +148,13 @@ static enum long_work_answer look(struct ctl *ctl, const char *name, char why[SE
 
     text_init(&text, why, SENTENCE_SIZE);
     if (ctl_cluster(ctl, ctl->scope, &cluster, &err) != STATUS_OK) {
-        text_addf(&text, "it is not known whether long work runs on %s: %s", name, err.text);
+        text_addf(&text, "could not check %s for long-running work: %s", name, err.text);
         return LONG_WORK_RUNS;
     }
     /* The node that answers may be cut off from a primary that serves. */
     if (member_find_leader(cluster) == NULL) {
-        text_addf(&text, "no primary is known, so nobody tells whether long work runs on %s", name);
+        text_addf(
+            &text, "no primary is known, so %s cannot be checked for long-running work", name);
         return LONG_WORK_RUNS;
     }
     return long_work_ask(ctl, member_find(cluster, name), &text);

@@ -109,7 +109,7 @@ bool member_has_role(const struct node *member, const char *role)
 
 const char *member_why_no_candidate(const struct node *member)
 {
-    return member_is_leader(member) ? "is the leader already"
+    return member_is_leader(member) ? "is already the leader"
                                     : member_field(member, "cannot_take_over");
 }
 

@@ -89,7 +89,7 @@ static void explain_unknown(const char *command, const char *typed)
     for (size_t i = 0; i < ARRAY_SIZE(early); i++) {
         if (text_starts_with(typed, early[i])) {
             (void)fprintf(
-                stderr, "%s belongs before the command: " CTL_NAME " %s ... %s\n", early[i],
+                stderr, "%s must come before the command: " CTL_NAME " %s ... %s\n", early[i],
                 early[i], command);
             return;
         }
@@ -118,7 +118,7 @@ static bool store(const struct options_spec *spec)
     }
     /* Its value was forgotten, and it would take the next option for it. */
     if (text_starts_with(optarg, "--")) {
-        (void)fprintf(stderr, "--%s needs a value before %s\n", spec->name, optarg);
+        (void)fprintf(stderr, "--%s requires a value before %s\n", spec->name, optarg);
         return false;
     }
     if (spec->value != NULL) {
@@ -127,7 +127,7 @@ static bool store(const struct options_spec *spec)
         return true;
     }
     if (spec->list->count == OPTIONS_LIST_MAX) {
-        (void)fprintf(stderr, "--%s was given too often\n", spec->name);
+        (void)fprintf(stderr, "--%s was specified too many times\n", spec->name);
         return false;
     }
     spec->list->values[spec->list->count++] = optarg;

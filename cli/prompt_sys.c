@@ -155,10 +155,10 @@ bool prompt_go_on(void)
     if (!isatty(STDIN_FILENO)) {
         (void)fflush(stdout);
         (void)fputs(
-            "Error: nothing was changed; to agree without a terminal, add --force\n", stderr);
+            "Error: nothing was changed; to confirm without a terminal, add --force\n", stderr);
         return false;
     }
-    return prompt_confirm("Go on?");
+    return prompt_confirm("Continue?");
 }
 
 bool prompt_is_terminal(void)

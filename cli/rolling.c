@@ -70,7 +70,7 @@ static int wait_until_it_is_back(struct ctl *ctl, const struct node *member, boo
     while (!own.streams && !(own.is_primary && !member_is_leader(member))) {
         if (time_since(clock_boot_ms(), waiting.moved_ms) >= STILL_MS || !await_more(&await)) {
             (void)printf(
-                "Failed: member %s does not stream from the primary since its restart\n",
+                "Failed: member %s has not resumed streaming from the primary since its restart\n",
                 member_field(member, "name"));
             return CTL_FAILED;
         }
@@ -148,10 +148,11 @@ static int switch_over(struct ctl *ctl, const struct node *leader)
     if (status != CTL_OK || wait_until_it_is_back(ctl, leader, &pending) != CTL_OK) {
         return CTL_FAILED;
     }
-    return pending ? ctl_error("a restart is still pending: replicas can take a lower value only "
-                               "after their primary, so a switchover does not help; run `" CTL_NAME
-                               " restart --pending` without --switchover")
-                   : CTL_OK;
+    return pending
+               ? ctl_error("a restart is still pending: replicas can use a lower value only after "
+                           "the primary does, so a switchover does not help; run `" CTL_NAME
+                           " restart --pending` without --switchover")
+               : CTL_OK;
 }
 
 static int restart_all(
@@ -222,8 +223,8 @@ int rolling_send(
     }
     if (waits_for_other_site(ctl, ordered.members[ordered.count - 1])) {
         return ctl_error(
-            "a restart is still pending: a standby cluster can take a lower value only after the "
-            "primary of the other cluster has it; restart that cluster with this value first");
+            "a restart is still pending: a standby cluster can use a lower value only after the "
+            "other cluster's primary does; restart that cluster with this value first");
     }
     status = find_pending(ctl, &ordered, &again);
     if (status != CTL_OK || again.count == 0) {
@@ -232,8 +233,8 @@ int rolling_send(
     text_init(&text, names, sizeof names);
     select_names(&again, &text);
     (void)printf(
-        "These replicas can take a lower value only now that the primary has it, and are restarted "
-        "once more: %s\n",
+        "Restarting these replicas again, because they could not use a lower value before the "
+        "primary did: %s\n",
         names);
     return restart_all(ctl, &again, call, defer, false);
 }
@@ -256,8 +257,8 @@ static int check_replicas(const struct node *cluster)
         }
         if (!text_equal(member_field(member, "state"), "streaming")) {
             return ctl_error(
-                "member \"%s\" does not stream from the primary, so a restart could leave the "
-                "cluster without a replica; `" CTL_NAME " list` says what helps",
+                "member \"%s\" is not streaming from the primary, so a restart could leave the "
+                "cluster without a replica; `" CTL_NAME " list` shows how to fix it",
                 name);
         }
         can_switch = can_switch || why[0] == '\0';

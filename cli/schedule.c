@@ -22,7 +22,7 @@ int schedule_parse(const char *typed, char iso[WHEN_SIZE])
         return CTL_OK;
     }
     if (!when_parse(typed, &when)) {
-        return ctl_error("\"%s\" is not a time; write it as 2026-08-01T03:00+00:00", typed);
+        return ctl_error("\"%s\" is not a valid time; use the form 2026-08-01T03:00+00:00", typed);
     }
     zone_complete(&when);
     text_init(&text, iso, WHEN_SIZE);

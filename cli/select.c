@@ -37,7 +37,7 @@ static int tell_members(const struct node *members, const char *name)
 int select_unknown(const struct node *members, const char *name)
 {
     if (strchr(name, ',') != NULL) {
-        return ctl_error("\"%s\" is not a member; write names with spaces between them", name);
+        return ctl_error("\"%s\" is not a member; separate member names with spaces", name);
     }
     return tell_members(members, name);
 }
@@ -48,8 +48,8 @@ bool select_role(const char *role)
         return true;
     }
     (void)ctl_error(
-        "there is no role \"%s\"; the roles are leader, primary, standby-leader, replica, standby "
-        "and any",
+        "unknown role \"%s\"; the roles are leader, primary, standby-leader, replica, standby and "
+        "any",
         role);
     return false;
 }
@@ -72,7 +72,7 @@ int select_ask_cluster(struct ctl *ctl, struct select_arguments *arguments, stru
     }
     /* Otherwise the command would change whichever cluster answers. */
     if (!has_scope) {
-        (void)ctl_error("the name of the cluster is missing, and the settings have no scope");
+        (void)ctl_error("specify the cluster name, because scope is not set in the settings");
         return CTL_USAGE;
     }
     return ctl_cluster(ctl, NULL, cluster, &err) == STATUS_OK ? CTL_OK : ctl_fail(&err);

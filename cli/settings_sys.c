@@ -61,7 +61,7 @@ static enum status take_login(
         return STATUS_OK;
     }
     if (colon == NULL) {
-        return ERR(err, INVALID, "%s: should be a name, a colon and a password", login->joined);
+        return ERR(err, INVALID, "%s: expected a user name, a colon and a password", login->joined);
     }
     settings->username = tree_text_n(tree, joined, (size_t)(colon - joined));
     settings->password = colon + 1;

@@ -30,8 +30,9 @@ static void call_off(struct switching *switching)
     if (!switching->has_told) {
         switching->has_told = true;
         (void)fputs(
-            "\nThe switchover is called off, unless the primary is stopping already. Another "
-            "Ctrl-C ends only this command.\n",
+            "\n"
+            "Cancelling the switchover, unless the primary is already stopping. Another Ctrl-C "
+            "stops only this command.\n",
             stderr);
     }
     switching->is_called_off =

@@ -50,7 +50,7 @@ static void find_reason(struct waiting *waiting, char *reason, size_t size)
     }
     member = member_find(cluster, waiting->member);
     waiting_note_progress(waiting, member, clock_boot_ms());
-    problem = member == NULL ? "it is not a member any more" : member_field(member, "problem");
+    problem = member == NULL ? "it is no longer a member" : member_field(member, "problem");
     if (problem[0] != '\0') {
         text_copy_cut(reason, size, problem);
     } else {

@@ -46,9 +46,9 @@ static void tell_if_pause_stays(struct ctl *ctl, const char *scope)
             return;
         }
     } while (await_more(&await));
-    (void)printf("But the pause has not ended yet, so there is no automatic failover. You need not "
-                 "repeat the command. A primary that is down or is stopping can delay the end of "
-                 "the pause: see `list`\n");
+    (void)printf("However, the cluster is still paused, so there is no automatic failover yet. You "
+                 "do not need to repeat the command. A primary that is down or stopping can delay "
+                 "the resume; see `list`\n");
 }
 
 int pause_change(struct ctl *ctl, const char *scope, bool pause, bool wait)

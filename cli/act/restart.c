@@ -71,8 +71,8 @@ static void warn_of_operation(const struct node *cluster, const struct selection
     for (uint32_t i = 0; i < selection->count; i++) {
         if (member_is_leader(selection->members[i]) && told_operation(cluster, &operation)) {
             (void)printf(
-                "Warning: %s. A restart can open %s for writes, which may be lost when the %s goes "
-                "on or back. Instead, %s.\n",
+                "Warning: %s. A restart can open %s for writes, which may be lost when the %s "
+                "continues or is rolled back. Instead, %s.\n",
                 operation.text, member_field(selection->members[i], "name"), operation.subject,
                 operation.remedy);
         }
@@ -96,7 +96,7 @@ static int confirm(const struct restart *restart, const struct selection *select
         text_addf(&text, " at %s", restart->scheduled_at);
     }
     if (later && restart->pending) {
-        text_add(&text, ", if a restart is pending then");
+        text_add(&text, ", if a restart is pending at that time");
     }
     text_add(&text, "?");
     return prompt_confirm(question) ? CTL_OK : CTL_FAILED;
@@ -122,7 +122,8 @@ static int check_options(const struct restart *restart)
 static int ask_version(struct restart *restart)
 {
     if (restart->version != NULL && !is_version(restart->version)) {
-        return ctl_error("\"%s\" is not a version; write it as 16.4", restart->version);
+        return ctl_error(
+            "\"%s\" is not a valid version; specify one such as 16.4", restart->version);
     }
     if (restart->version != NULL || restart->force || restart->switches_over) {
         return CTL_OK;
@@ -137,7 +138,8 @@ static int ask_version(struct restart *restart)
         if (is_version(restart->version)) {
             return CTL_OK;
         }
-        (void)ctl_error("\"%s\" is not a version; write it as 16.4", restart->version);
+        (void)ctl_error(
+            "\"%s\" is not a valid version; specify one such as 16.4", restart->version);
     }
 }
 
@@ -178,8 +180,8 @@ static int check_switchover_helps(const struct restart *restart, const struct se
 
         if (limit != NULL) {
             return ctl_error(
-                "replicas can take a lower %s only after their primary, so a switchover does not "
-                "help, and nothing was restarted; run `" CTL_NAME
+                "nothing was restarted: replicas can use a lower %s only after the primary does, "
+                "so a switchover does not help. Run `" CTL_NAME
                 " restart --pending` without --switchover",
                 limit);
         }
@@ -365,10 +367,10 @@ static int wait_for_pending(struct ctl *ctl, struct node **cluster)
         }
         if (time_since(clock_boot_ms(), begun_ms) >= RELOAD_MS) {
             (void)printf("Warning: a member is still reloading its settings, and may need a "
-                         "restart afterwards; `" CTL_NAME " list` will show that\n");
+                         "restart afterwards; check with `" CTL_NAME " list`\n");
             break;
         }
-        await_tell(&await, "Waiting for members that reload their settings");
+        await_tell(&await, "Waiting for members to reload their settings");
         quiet = 0;
     }
     return CTL_OK;
@@ -412,7 +414,7 @@ static int wait_for_updated(struct ctl *ctl, struct node **cluster)
     if (member_flag(*cluster, "pause") || !is_held_up_by_update(*cluster)) {
         return CTL_OK;
     }
-    (void)printf("Waiting for replicas that do not stream since the update of PostgreSQL\n");
+    (void)printf("Waiting for replicas to resume streaming after the PostgreSQL update\n");
     while (!can_switch_over(*cluster) && await_more(&await)) {
         struct err err;
 

@@ -95,8 +95,8 @@ static int wait_for_role(struct ctl *ctl, const struct standby_change *change)
             memcpy(said, line, sizeof said);
         }
         if (!await_more(&await)) {
-            return ctl_error("this command was interrupted while it waited, but the cluster goes "
-                             "on changing its role; `list` shows how far it is");
+            return ctl_error("the command was interrupted, but the cluster continues to change its "
+                             "role; `list` shows the progress");
         }
     }
 }
@@ -155,16 +155,15 @@ static void warn_of_slots(const struct node *leader, const struct standby_change
     (void)printf(
         "Warning: %s has logical slots. %s\n", member_field(leader, "name"),
         change->demotes
-            ? "Their subscribers can go on at the other cluster only if its standby leader has "
-              "copies, which needs slots with `failover`, and sync_replication_slots and "
-              "primary_slot_name there. Look "
-              "for them in its pg_replication_slots before you promote it. A slot that it lacks is "
-              "dropped here after member_slots_ttl, and until then `promote-cluster` here brings "
-              "it back."
+            ? "Their subscribers can continue on the other cluster only if its standby leader has "
+              "copies of the slots. That requires slots with `failover`, and "
+              "sync_replication_slots and primary_slot_name on that cluster. Check its "
+              "pg_replication_slots before you promote it. A slot that is missing there is dropped "
+              "here after member_slots_ttl. Until then, running `promote-cluster` here restores it."
             : "Unless the other cluster was demoted or shut down first, their subscribers may be "
               "ahead of this cluster. The slots are then blocked; see \"A logical slot is lost\". "
-              "If it was shut down and then went on without this cluster, no slot is blocked, and "
-              "its subscribers miss commits: copy their tables again.");
+              "If it was shut down but later ran again without this cluster, no slot is blocked, "
+              "and its subscribers miss commits: copy their tables again.");
 }
 
 /* Only a node knows what samenet means. A promotion is urgent, so no failure here stops it. */
@@ -176,7 +175,7 @@ static void warn_of_network(struct ctl *ctl, const struct node *cluster)
     struct err err;
 
     if (ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
-        (void)printf("Warning: it is not known which clients pg_hba admits: %s\n", err.text);
+        (void)printf("Warning: could not check which clients pg_hba allows: %s\n", err.text);
         return;
     }
     if (this_node_load(ctl->settings.path, &node, &err) == STATUS_OK && !node.file.conf.witness &&
@@ -189,19 +188,18 @@ static void warn_of_network(struct ctl *ctl, const struct node *cluster)
             (void)printf("Warning: %s: %s.\n", finding.text, finding.remedy);
         }
     } else if (samenet_is_used(tree_get(config, "postgresql.pg_hba"))) {
-        (void)printf(
-            "In pg_hba, samenet means the networks of this cluster. If your clients are in "
-            "another one, run `" CTL_NAME " admit NET` on a node.\n");
+        (void)printf("In pg_hba, samenet means the networks of this cluster. If your clients are "
+                     "in a different network, run `" CTL_NAME " admit NET` on a node.\n");
     }
 }
 
 static void tell_of_demotion(const struct standby_change *change)
 {
-    (void)printf("If the demotion cannot end, call it off with `promote-cluster`. While it is "
-                 "pending, a successor of the primary takes no writes.\n");
+    (void)printf("If the demotion cannot finish, cancel it with `promote-cluster`. While it is "
+                 "pending, a node that takes over from the primary does not accept writes.\n");
     if (change->host != NULL && change->primary_slot_name == NULL) {
-        (void)printf("No slot will keep WAL for this cluster. Once the other one has a primary and "
-                     "a slot for it, run: " CTL_NAME
+        (void)printf("No replication slot will retain WAL for this cluster. Once the other cluster "
+                     "has a primary and a slot for this one, run: " CTL_NAME
                      " edit-config -s standby_cluster.primary_slot_name=SLOT\n");
     }
 }
@@ -222,26 +220,25 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
     /* A site that has lost its standby leader, and the primary with the other site, is promoted all
      * the same. One that has never found the other site may be told another host. */
     if (leader == NULL && change->demotes && !is_to_follow(ctl)) {
-        return ctl_no_leader(cluster, "that could be demoted");
+        return ctl_no_leader(cluster, "to demote");
     }
     if (!change->demotes && leader == NULL && tree_child(cluster, "system_identifier") == NULL) {
         return ctl_error(
-            "this cluster has no data yet that could be promoted: the first copy of the other "
-            "cluster is not complete; `list` says why. If that cluster is lost, begin with a "
-            "backup");
+            "this cluster cannot be promoted yet, because the initial copy of the other cluster is "
+            "not complete; `list` shows why. If that cluster is lost, start from a backup");
     }
     if (leader != NULL && text_equal(member_field(leader, "role"), role_after(change)) &&
         (change->demotes || !is_to_follow(ctl))) {
         return ctl_error(
             "the cluster %s", change->demotes
-                                  ? "is a standby cluster already; `edit-config -s "
-                                    "standby_cluster.host=HOST` lets it follow another one"
-                                  : "is no standby cluster");
+                                  ? "is already a standby cluster; to follow a different one, run "
+                                    "`edit-config -s standby_cluster.host=HOST`"
+                                  : "is not a standby cluster");
     }
     own = find_own(cluster, change);
     if (own != NULL) {
         return ctl_error(
-            "--host %s: %s is a node of this cluster; give the nodes of the other one",
+            "--host %s: %s is a node of this cluster; specify the nodes of the other cluster",
             change->host, member_field(own, "name"));
     }
     if (member_flag(cluster, "pause")) {
@@ -250,17 +247,17 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
     if (!change->demotes && !change->loses_commits && leader != NULL &&
         told_has(cluster, leader, FINDING_ARCHIVE_LACKS_WAL)) {
         return ctl_error(
-            "the archive lacks WAL that %s needs, so a promotion would lose commits. If the other "
-            "cluster still has its data, set standby_cluster.host, or restore a new backup of it. "
-            "Otherwise pass --lose-commits",
+            "WAL that %s needs is missing from the archive, so a promotion would lose commits. If "
+            "the other cluster still has its data, set standby_cluster.host, or restore a new "
+            "backup of it. Otherwise pass --lose-commits",
             member_field(leader, "name"));
     }
     if (change->demotes && member_flag(leader, "has_consumed_slots")) {
         return ctl_error(
-            "a logical slot without `failover` has a consumer on %s. The other cluster gets no "
-            "copy of that slot, so the consumer would skip changes there. Give the slot "
-            "`failover`, or drop it, or add it to ignore_slots to demote anyway; "
-            "pg_replication_slots lists the slots",
+            "a logical slot without `failover` has a consumer on %s. The slot is not copied to the "
+            "other cluster, so the consumer would miss changes there. Enable `failover` for the "
+            "slot, drop it, or add it to ignore_slots to demote anyway; pg_replication_slots lists "
+            "the slots",
             member_field(leader, "name"));
     }
     /* In each planned change of the site, the leader asks for this very command. */
@@ -277,15 +274,15 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
         tell_of_demotion(change);
     } else if (text_equal(member_field(leader, "state"), "streaming")) {
         (void)printf(
-            "Warning: %s still streams from the other cluster. Unless you have demoted that one, "
-            "both clusters will have a primary; run `demote-cluster` there first.\n",
+            "Warning: %s is still streaming from the other cluster. Unless you have demoted that "
+            "cluster, both will have a primary; run `demote-cluster` there first.\n",
             member_field(leader, "name"));
     }
     (void)snprintf(
         question, sizeof question, "%sAre you sure you want to %s cluster %s?",
         change->host == NULL ? ""
-                             : "If the other cluster has a primary already, this one gives up the "
-                               "commits that the other lacks.\n",
+                             : "If the other cluster already has a primary, commits that exist "
+                               "only on this cluster are lost.\n",
         change->demotes ? "demote" : "promote", member_field(cluster, "scope"));
     if (!change->force && !prompt_confirm(question)) {
         return CTL_FAILED;

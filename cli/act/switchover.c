@@ -49,7 +49,7 @@ static int check_site(const struct switchover *change, const struct node *cluste
     }
     return ctl_error(
         "no member is in the site \"%s\": %s", change->site,
-        text.length == 0 ? "no settings file has the key site" : sites);
+        text.length == 0 ? "site is not set on any node" : sites);
 }
 
 /* "['n2', 'n3']", and in `others` why the other members are not in this list. Returns how many are
@@ -117,14 +117,15 @@ static int check_candidate(const struct switchover *change, const struct node *c
     const struct node *members = tree_child(cluster, "members");
 
     if (change->candidate[0] == '\0') {
-        return change->planned ? CTL_OK
-                               : ctl_error("a failover needs a candidate: use --candidate NAME");
+        return change->planned
+                   ? CTL_OK
+                   : ctl_error("a failover requires a candidate; specify --candidate NAME");
     }
     if (member == NULL) {
         return select_unknown(members, change->candidate);
     }
     if (member_is_leader(member) && !change->without_quorum) {
-        return ctl_error("member \"%s\" is the leader already", change->candidate);
+        return ctl_error("member \"%s\" is already the leader", change->candidate);
     }
     return CTL_OK;
 }
@@ -180,7 +181,7 @@ static int ask_candidate(struct switchover *change, const struct node *cluster)
         return check_candidate(change, cluster);
     }
     if (why[0] != '\0') {
-        (void)printf("Not in the list: %s\n", why);
+        (void)printf("Not eligible: %s\n", why);
     }
     do {
         if (!prompt_text(question, "", change->candidate_answer, sizeof change->candidate_answer)) {
@@ -262,22 +263,22 @@ static void tell_who_is_ahead(const struct switchover *change, const struct node
 
     if (ahead != NULL) {
         (void)printf(
-            "\"%s\" has more WAL than \"%s\": fewer commits are lost if you name it instead\n",
+            "\"%s\" has more WAL than \"%s\": choose it instead to lose fewer commits\n",
             member_field(ahead, "name"), change->candidate);
         if (change->without_quorum) {
             (void)printf(
-                "Otherwise \"%s\" keeps that WAL, and follows only after a reinit.\n",
+                "Otherwise \"%s\" keeps that WAL, and needs a reinit to follow the new primary.\n",
                 member_field(ahead, "name"));
         }
     } else if (untold != NULL) {
         (void)printf(
-            "\"%s\" does not tell where its WAL ends, and may have more than \"%s\": if you can, "
-            "start it first, or commits may be lost\n",
+            "\"%s\" does not report its WAL position, and may have more WAL than \"%s\": start it "
+            "first if you can, or commits may be lost\n",
             member_field(untold, "name"), change->candidate);
     }
     if ((ahead != NULL || untold != NULL) && !change->without_quorum &&
         text_equal(member_field(member_find_leader(cluster), "state"), "running")) {
-        (void)printf("This does not matter if the primary still runs.\n");
+        (void)printf("This does not matter if the primary is still running.\n");
     }
 }
 
@@ -301,8 +302,8 @@ static int ask_time(struct switchover *change, const struct node *cluster)
 void switchover_warn_of_backup(const struct node *cluster)
 {
     if (member_flag(tree_child(cluster, "backup"), "running")) {
-        (void)printf("Warning: a backup is running. If the primary stops now, that backup fails, "
-                     "and clients wait until the archive has the last WAL.\n");
+        (void)printf("Warning: a backup is running. If the primary stops now, the backup fails, "
+                     "and clients must wait until the last WAL is archived.\n");
     }
 }
 
@@ -319,14 +320,14 @@ static void warn_of_stranded_poolers(struct ctl *ctl, const struct node *cluster
             continue;
         }
         if (config == NULL && ctl_get(ctl, "/config", &config, NULL, &err) != STATUS_OK) {
-            (void)printf("Note: it is not known whether %s has a PgBouncer: %s\n", name, err.text);
+            (void)printf("Note: could not check whether %s runs PgBouncer: %s\n", name, err.text);
             return;
         }
         if (pooling_is_enabled(config, name)) {
             (void)printf(
-                "Warning: the daemon of %s is stopped, so the PgBouncer there will not follow the "
-                "new primary. If it runs, its clients get errors until its port closes. To avoid "
-                "that, start that daemon first.\n",
+                "Warning: the daemon on %s is stopped, so PgBouncer on that node will not follow "
+                "the new primary. If PgBouncer is running, its clients get errors until its port "
+                "closes. To avoid this, start that daemon first.\n",
                 name);
         }
     }
@@ -365,7 +366,7 @@ static int prepare(struct ctl *ctl, struct switchover *change, const struct node
     int status;
 
     if (leader == NULL && change->planned) {
-        return ctl_no_leader(cluster, "to switch over from; `failover` does not need one");
+        return ctl_no_leader(cluster, "to switch over from; `failover` works without one");
     }
     change->without_quorum = !change->planned && member_flag(cluster, "without_quorum");
     status = change->site != NULL ? check_site(change, cluster) : CTL_OK;
@@ -492,8 +493,9 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
                                         : send_change(ctl, change);
         if (status != CTL_OK && !change->planned && member_flag(cluster, "pause")) {
             (void)fprintf(
-                stderr, "In a pause the primary has to stop before another node takes over. If its "
-                        "disk hangs, switch its machine off, and run this again.\n");
+                stderr,
+                "While the cluster is paused, the primary must stop before another node can take "
+                "over. If its disk hangs, power off its machine, and run this command again.\n");
         }
     }
     if (status != CTL_OK) {
@@ -502,7 +504,7 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
     /* An operation cannot go on with another primary, so it must not keep `resume` out. */
     if (!change->planned && member_flag(cluster, "pause") &&
         cluster_release(ctl, NULL, false, &err) != STATUS_OK) {
-        (void)fprintf(stderr, "Warning: `resume` may need --force: %s\n", err.text);
+        (void)fprintf(stderr, "Warning: `resume` may require --force: %s\n", err.text);
     }
     /* It has happened; that nobody can show it now does not change that. */
     if (ctl_cluster(ctl, name, &cluster, &err) != STATUS_OK) {
@@ -515,7 +517,7 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
 /* "switchover demo n2" or "failover demo n2". */
 static int too_many(const char *word)
 {
-    (void)ctl_error("\"%s\" is one word too many; write --candidate %s", word, word);
+    (void)ctl_error("unexpected argument \"%s\"; use --candidate %s", word, word);
     return CTL_USAGE;
 }
 
@@ -536,7 +538,7 @@ int switchover_parse_and_run(
         change->planned = true;
     }
     if (change->planned && change->site != NULL && change->candidate != NULL) {
-        (void)ctl_error("--site and --candidate exclude each other; give one of them");
+        (void)ctl_error("--site and --candidate cannot be used together");
         return CTL_USAGE;
     }
     if (!long_work_parse(&change->defer, change->scheduled)) {

@@ -20,19 +20,19 @@ static const struct {
     const char *machine;
     const char *container;
 } advice[] = {
-    {"`journalctl -u pgbaton`",                               "`docker logs CONTAINER`"                                 },
-    {"`systemctl start pgbaton`",                             "`docker start CONTAINER`"                                },
-    {"`systemctl restart pgbaton`",                           "`docker restart CONTAINER`"                              },
-    {"`systemctl reload pgbaton`",                            "`pgbatonctl reload`"                                     },
-    {"`systemctl start pgbouncer`",                           "start the container of PgBouncer"                        },
-    {"install the package chrony",                            "on the host of the container, install the package chrony"},
-    {"`modprobe softdog`",                                    "give the container the device with `--device /dev/watchdog`, after "
-                           "this on its host: `modprobe softdog`"                             },
+    {"`journalctl -u pgbaton`",                              "`docker logs CONTAINER`"                            },
+    {"`systemctl start pgbaton`",                            "`docker start CONTAINER`"                           },
+    {"`systemctl restart pgbaton`",                          "`docker restart CONTAINER`"                         },
+    {"`systemctl reload pgbaton`",                           "`pgbatonctl reload`"                                },
+    {"`systemctl start pgbouncer`",                          "start the PgBouncer container"                      },
+    {"install the package chrony",                           "on the container's host, install the package chrony"},
+    {"`modprobe softdog`",                                   "start the container with `--device /dev/watchdog`, after running "
+                           "this on its host: `modprobe softdog`"                       },
     {"`chown postgres /dev/watchdog`",
-     "on the host of the container, with the number of its user: `chown postgres /dev/watchdog`"                        },
-    {"a service with `Delegate=yes`, as the shipped one has",
-     "a container that may write to its cgroup, as with deploy/container/suspension.yaml"                               },
-    {"restart the service",                                   "restart the container"                                   },
+     "on the container's host, with the numeric uid of its user: `chown postgres /dev/watchdog`"                  },
+    {"a service with `Delegate=yes`, like the packaged one",
+     "a container that can write to its cgroup, as with deploy/container/suspension.yaml"                         },
+    {"restart the service",                                  "restart the container"                              },
 };
 
 static void add_for_container(const char *line, struct text *out)

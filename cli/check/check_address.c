@@ -16,7 +16,7 @@ static bool check_tickle(struct check *check, const struct check_member *member)
     }
     check_find(
         check, "vip", member->name, FINDING_TICKLE_MISSING,
-        tickle == NULL             ? "has a version that ends no dead sessions"
+        tickle == NULL             ? "runs a version that does not reset dead sessions"
         : text_equal(state, "off") ? "has vip_tickle: false"
                                    : member_field(tickle, "why"));
     return true;
@@ -41,7 +41,7 @@ static bool check_login_hold(
     }
     check_find(
         check, "logins", member->name, FINDING_LOGINS_NOT_HELD,
-        hold == NULL ? "its version lets no logins wait" : member_field(hold, "why"));
+        hold == NULL ? "its version cannot delay logins" : member_field(hold, "why"));
     return true;
 }
 
@@ -62,7 +62,7 @@ static void check_login_holds(
     if (!has_gap) {
         check_ok(
             check, "logins", "",
-            "while the primary changes, logins at the floating address wait for the next one");
+            "while the primary changes, logins at the virtual IP wait for the new primary");
     }
 }
 
@@ -81,7 +81,7 @@ void check_address(
     if (!has_gap) {
         check_ok(
             check, "vip", "",
-            "the node that takes the address over ends the dead sessions of the old primary");
+            "the node that takes over the virtual IP resets the old primary's dead sessions");
     }
     check_login_holds(check, members, count);
 }

@@ -38,17 +38,17 @@ static void check_primary(struct check *check, const struct node *cluster)
         return; /* Its findings say it. */
     }
     if (leader == NULL) {
-        check_find(check, "primary", "", FINDING_NO_PRIMARY, "see the log of the daemons");
+        check_find(check, "primary", "", FINDING_NO_PRIMARY, "see the daemons' logs");
     } else if (text_equal(member_field(leader, "problem_level"), "wrong")) {
         check_find(
             check, "primary", member_field(leader, "name"), FINDING_PRIMARY_IMPAIRED,
-            is_standby_cluster(cluster) ? "leads this standby cluster, but does not do all its work"
-                                        : "does not serve all its clients");
+            is_standby_cluster(cluster) ? "leads this standby cluster, but is not fully functional"
+                                        : "is not serving all of its clients");
     } else {
         check_ok(
             check, "primary", member_field(leader, "name"), "%s%s%s",
             is_standby_cluster(cluster) ? "leads this standby cluster" : "serves",
-            member_field(leader, "vip")[0] == '\0' ? "" : ", and has the address ",
+            member_field(leader, "vip")[0] == '\0' ? "" : ", and has the virtual IP ",
             member_field(leader, "vip"));
     }
 }
@@ -85,7 +85,7 @@ static void check_failover(struct check *check, const struct node *cluster)
             check, "failover", "", FINDING_FAILOVER_IMPOSSIBLE, names,
             "add a node, or repair a replica if there is one");
     } else if (member_flag(member_find_leader(cluster), "no_synchronous_replica")) {
-        text_add(&can, " can take over only on request, because no replica is synchronous");
+        text_add(&can, " can take over only manually, because no replica is synchronous");
         check_find(check, "failover", "", FINDING_FAILOVER_IMPOSSIBLE, names, "");
     } else {
         check_ok(check, "failover", "", "%s can take over", names);
@@ -156,12 +156,11 @@ static void check_votes(
     if (told_has(cluster, NULL, FINDING_SYNC_COUNT_LOW)) {
         check_ok(
             check, "votes", "",
-            "%u nodes have a vote, and %u may be lost one after the other, but not at once", votes,
-            (votes - 1) / 2);
+            "%u nodes have a vote, and %u may fail one after the other, but not at the same time",
+            votes, (votes - 1) / 2);
         return;
     }
-    check_ok(
-        check, "votes", "", "%u nodes have a vote, and %u may be lost", votes, (votes - 1) / 2);
+    check_ok(check, "votes", "", "%u nodes have a vote, and %u may fail", votes, (votes - 1) / 2);
 }
 
 static bool has_synchronous(const struct node *cluster)
@@ -226,24 +225,24 @@ static void check_ttl(
     if (find_silence(members, count, &silence_ms, &watched_ms)) {
         const unsigned minutes = (unsigned)(watched_ms / 60000) + 1;
 
-        text_add(&seen, "; the longest in the last ");
+        text_add(&seen, "; the longest gap in the last ");
         if (minutes > 24 * 60) {
             text_add(&seen, "day");
         } else {
             text_addf(
                 &seen, minutes < 120 ? "%u min" : "%u h", minutes < 120 ? minutes : minutes / 60);
         }
-        text_addf(&seen, " was %.1f s, and %.3g s is usual", (double)silence_ms / 1000, ttl / 10);
+        text_addf(&seen, " was %.1f s, and %.3g s is normal", (double)silence_ms / 1000, ttl / 10);
         if ((double)silence_ms / 1000 > limit) {
             text_add(
-                &seen, "; `" CTL_NAME " why --all` tells whether that silence caused a failover; "
-                       "if it caused a needless one, raise ttl");
+                &seen, "; `" CTL_NAME " why --all` shows whether that gap caused a failover; if it "
+                                      "caused an unnecessary one, raise ttl");
         }
     }
     check_ok(
         check, "ttl", "",
-        "%g s: with this ttl, a failover begins when the primary is silent for %g s%s", ttl, limit,
-        bytes);
+        "%g s: with this ttl, a failover starts when the primary has not responded for %g s%s", ttl,
+        limit, bytes);
 }
 
 void check_synchronous(
@@ -348,7 +347,7 @@ static void check_clocks(struct check *check, const struct check_member members[
     }
     apart_ms = offset_ms(fastest) - offset_ms(slowest);
     if (apart_ms < CLOCK_WARN_MS) {
-        check_ok(check, "clocks", "", "show the same time");
+        check_ok(check, "clocks", "", "agree on all nodes");
         return;
     }
     text_print(seconds, sizeof seconds, "%.1f", (double)apart_ms / 1000);
@@ -472,8 +471,8 @@ static void check_size(
     if (!has_command) { /* Somebody would run a command with half of the list. */
         text_copy_cut(
             one.remedy, sizeof one.remedy,
-            "if a node is yet to join, start its daemon; if one was removed for good, take it out "
-            "of raft.partner_addrs on each member");
+            "if a node has not joined yet, start its daemon; if one was permanently removed, "
+            "delete it from raft.partner_addrs on each member");
     }
     check_add(check, "members", "", &one);
 }
@@ -587,6 +586,6 @@ void check_proxy_file(struct check *check, const struct node *cluster, const cha
     if (names_any && !asks_for_primary(text)) {
         check_find(check, "HAProxy", "", FINDING_HAPROXY_ASKS_NO_ROLE);
     } else if (names_any && names_all) {
-        check_ok(check, "HAProxy", "", "its settings here name all nodes");
+        check_ok(check, "HAProxy", "", "its configuration on this machine lists all nodes");
     }
 }

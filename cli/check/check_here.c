@@ -95,8 +95,8 @@ static void check_partner(
     case HERE_REACH_REFUSED:
         /* Before the first start this is as it should be. */
         check_ok(
-            check, "network", "", "%s: the machine answers, and no daemon runs there yet",
-            partner->address);
+            check, "network", "",
+            "%s: the machine is reachable, but no daemon is running there yet", partner->address);
         return;
     case HERE_REACH_SILENT:
         check_find(
@@ -244,15 +244,15 @@ void check_installed(
 static void check_refusal(struct check *check, const struct here_login *login)
 {
     char advice[FINDING_REMEDY_SIZE] =
-        "the role must have the password that postgresql.authentication names on all nodes: run "
-        "`" CTL_NAME " secrets repair` as root on the primary, or correct the settings and reload";
+        "the role's password must match postgresql.authentication on all nodes: run `" CTL_NAME
+        " secrets repair` as root on the primary, or correct the settings and reload";
     char address[HBA_ADDRESS_SIZE];
 
     if (strstr(login->why, WRONG_PASSWORD) == NULL) {
         text_print(
             advice, sizeof advice,
-            "%s, and add \"host %s %s %s scram-sha-256\" to the lines that are there",
-            login->has_lines ? "change the settings file of each node at postgresql.pg_hba"
+            "%s, and add \"host %s %s %s scram-sha-256\" to the existing lines",
+            login->has_lines ? "edit postgresql.pg_hba in the settings file of each node"
                              : "edit pg_hba.conf on each node (or postgresql.pg_hba, if `" CTL_NAME
                                " show-config` has that key)",
             login->replicates ? "replication" : "all", login->user,
@@ -273,7 +273,7 @@ void check_login(struct check *check, const struct here_login *login)
                 check, "login", login->member, FINDING_SERVER_SLOW, login->user,
                 finding_number(login->took_ms));
         } else {
-            check_ok(check, "login", login->member, "takes \"%s\" from this node", login->user);
+            check_ok(check, "login", login->member, "accepts \"%s\" from this node", login->user);
         }
         return;
     case SQL_FAILURE_STARTING:
@@ -304,7 +304,7 @@ void check_pgbouncer(struct check *check, const char *host, const char *pool_mod
     } else if (text_equal(pool_mode, "session")) {
         check_find(check, "PgBouncer", "", FINDING_POOLER_IN_SESSION_MODE, host);
     } else {
-        check_ok(check, "PgBouncer", "", "at %s: takes commands of the daemon", host);
+        check_ok(check, "PgBouncer", "", "at %s: accepts commands from the daemon", host);
     }
 }
 
@@ -349,15 +349,15 @@ void check_pool_failover(
             check, "PgBouncer", "", FINDING_POOLER_NOT_FREED, host,
             freeing == HERE_FREEING_KERNEL
                 ? ""
-                : "with pgbouncer.kill_on_failover the daemon frees it at once");
+                : "with pgbouncer.kill_on_failover, the daemon frees it immediately");
         check_keepalives(check, host, found);
     } else {
         check_ok(
-            check, "PgBouncer", "", "at %s: if the primary's machine is lost, %s", host,
+            check, "PgBouncer", "", "at %s: if the primary's machine fails, %s", host,
             freeing == HERE_FREEING_KILL
-                ? "the daemon frees a stuck pool at once, and idle clients of that database lose "
-                  "their sessions too"
-                : "the daemon ends only the sessions that wait for that node");
+                ? "the daemon frees a stuck pool immediately, which also disconnects idle clients "
+                  "of that database"
+                : "the daemon disconnects only the sessions that are waiting for that node");
     }
     if (retry_s > 0) {
         check_find(
@@ -370,7 +370,7 @@ void check_services(struct check *check, enum here_service pgbaton, const char *
     if (pgbaton == HERE_SERVICE_DISABLED) {
         check_find(check, "boot", "", FINDING_SERVICE_DISABLED);
     } else if (pgbaton == HERE_SERVICE_ENABLED) {
-        check_ok(check, "boot", "", "the daemon starts with this machine");
+        check_ok(check, "boot", "", "the daemon starts at boot");
     }
     if (postgresql != NULL) {
         check_find(check, "boot", "", FINDING_POSTGRESQL_SERVICE_ENABLED, postgresql);

@@ -78,6 +78,6 @@ void check_machine(
         check_ok(check, "watchdog", member, "can be used");
     }
     if (machine->is_clock_kept) {
-        check_ok(check, "time service", member, "keeps the clock");
+        check_ok(check, "time service", member, "synchronizes the clock");
     }
 }

@@ -58,7 +58,7 @@ static void check_entry(
         check_find(
             check, "restart", member->name, FINDING_RESTART_PENDING,
             told_has(cluster, member->entry, FINDING_LINE_STOPS_START)
-                ? "first correct what keeps it from starting, as the line about this member says; "
+                ? "first fix what prevents it from starting (see the finding for this member); "
                   "then "
                 : "",
             member_field(cluster, "scope"), member->name);
@@ -142,7 +142,7 @@ static void check_stranger(
             check, "member", member->name,
             is_left_out(member) ? FINDING_MEMBER_REMOVED : FINDING_NOT_A_MEMBER);
     } else {
-        check_ok(check, "member", member->name, "its daemon runs");
+        check_ok(check, "member", member->name, "its daemon is running");
     }
 }
 

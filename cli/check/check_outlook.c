@@ -29,8 +29,8 @@ bool check_forecast(struct check *check, const struct node *cluster)
     } else if (loses_slots || is_slow || is_flawed) {
         check_find(
             check, "failover", "", FINDING_FAILOVER_AT_RISK, text,
-            loses_slots ? "wait until the copies of the logical slots are ready; if this lasts, "
-                          "`list` says why"
+            loses_slots ? "wait until the copies of the logical slots are ready; if this persists, "
+                          "`list` shows why"
             : is_slow   ? OUTLOOK_REPLAY_HELP
                         : "");
     } else {

@@ -46,7 +46,7 @@ static void check_site(struct check *check, const struct node *site, uint64_t al
         text_addf(&text, "%s has %" PRIu64 " of the %" PRIu64 " votes. ", name, votes, all_votes);
     }
     if (confirms_alone) {
-        text_addf(&text, "A commit can be confirmed before it has left %s. ", name);
+        text_addf(&text, "A commit can be acknowledged while it exists only in %s. ", name);
     }
     if (!text_equal(state, "no_primary")) {
         text_add(&text, member_field(site, "text"));

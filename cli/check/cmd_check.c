@@ -215,14 +215,14 @@ static void look_at_cluster(struct look *look, const char *name, uint32_t node_c
         }
         look_at_proxy(look, view);
     } else if (is_new && cluster == NULL) {
-        check_ok(&look->check, "cluster", "", "no daemon answers yet");
+        check_ok(&look->check, "cluster", "", "no daemon is responding yet");
     } else if (cluster != NULL) {
         check_find(&look->check, "cluster", "", FINDING_SCOPE_DIFFERS, err.text);
     } else if (look->ctl->client != NULL && client_lacks_tls(look->ctl->client)) {
         check_find(
             &look->check, "cluster", "", FINDING_NO_NODE_ANSWERS, err.text,
-            "that daemon runs: save what `pgbatonctl tls authority` prints on a node as ca.crt, "
-            "and run `pgbatonctl -d https://HOST --cacert ca.crt check`");
+            "that daemon is running: save the output of `pgbatonctl tls authority` on a node as "
+            "ca.crt, and run `pgbatonctl -d https://HOST --cacert ca.crt check`");
     } else {
         check_find(
             &look->check, "cluster", "", FINDING_NO_NODE_ANSWERS, err.text,
@@ -578,7 +578,7 @@ static const struct node *ask_details(struct look *look, const char *name, const
             &look->check, "detail", name,
             "to see its details, run `sudo " CTL_NAME " check --details` on %s", name);
     } else {
-        (void)ctl_error("%s tells no details: %s", name, err.text);
+        (void)ctl_error("could not get details from %s: %s", name, err.text);
     }
     return NULL;
 }
@@ -649,10 +649,11 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
     bool is_short = false;
     bool has_details = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG("quiet", 'q', &is_short, "leave out notes, and what is ok"),
+        OPTION_FLAG("quiet", 'q', &is_short, "omit notes and checks that passed"),
         OPTION_FLAG(
-            "details", 0, &has_details, "add the programs' own messages, which may have your data"),
-        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
+            "details", 0, &has_details,
+            "include raw program messages, which may contain your data"),
+        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "output format"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 

@@ -102,7 +102,7 @@ static void look_at_way(const struct conf_pgbouncer *conf, const char *host, str
         try_login(conf, host, check);
     }
     if (port_file_has_watcher()) {
-        check_ok(check, "PgBouncer", "", "at %s: its watcher runs", host);
+        check_ok(check, "PgBouncer", "", "at %s: its watcher is running", host);
     } else {
         check_find(check, "PgBouncer", "", FINDING_POOLER_UNWATCHED, host);
     }

@@ -210,7 +210,7 @@ static void ask_pgbouncer(const struct conf_pgbouncer *conf, const char *host, s
 {
     struct sql_setting settings[SQL_SETTINGS_MAX];
     const char *pool_mode = NULL;
-    struct err err = {.text = "it does not tell its settings"};
+    struct err err = {.text = "it does not report its settings"};
     struct sql_pq *pq;
     char port[12];
     size_t count;

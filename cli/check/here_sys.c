@@ -54,7 +54,7 @@ static void list_own_hosts(struct here *here)
         freeifaddrs(list);
     }
     if (text.length == 0) {
-        text_add(&text, "no address in a network");
+        text_add(&text, "no network address");
     }
 }
 

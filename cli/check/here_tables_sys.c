@@ -38,7 +38,7 @@ static const struct sql_result *ask(
         }
     }
     text_flatten(err.text);
-    check_ok(check, "largest tables", member, "are not known: %s", err.text);
+    check_ok(check, "largest tables", member, "could not be determined: %s", err.text);
     return NULL;
 }
 
@@ -51,7 +51,7 @@ static void name_tables(const struct server_login *login, const char *member, st
         char line[LINE_BYTES];
 
         text_print(
-            line, sizeof line, "%s in database \"%s\" takes %s", sql_cell(tables, row, 0),
+            line, sizeof line, "%s in database \"%s\" uses %s", sql_cell(tables, row, 0),
             login->database, sql_cell(tables, row, 1));
         text_flatten(line); /* Users choose the names. */
         check_ok(check, "largest tables", member, "%s", line);

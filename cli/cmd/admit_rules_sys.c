@@ -293,7 +293,7 @@ enum status admit_like_samenet(
     lines = samenet_admit(tree, hba_order_write(tree, &rules->order), networks, added);
     if (tree_full(tree) || count_bytes(added) > LIMITS_CONFIG_BYTES) {
         free(bans.entries);
-        return ERR(err, FULL, "the copies do not fit into the configuration");
+        return ERR(err, FULL, "the copied rules do not fit into the configuration");
     }
     free(rules->order.entries);
     rules->order = hba_order_read(tree, lines);

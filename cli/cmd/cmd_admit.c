@@ -189,14 +189,15 @@ static enum status change_rules(struct tree *tree, struct admission *job, struct
     if (copies_samenet(job) && !samenet_is_used(old)) {
         return ERR(
             err, REFUSED,
-            KEY " has no line for clients with samenet that could be copied. Specify --role or "
-                "--database, where `all` stands for any");
+            KEY " has no client rule for samenet to copy. Specify --role or --database; `all` "
+                "matches any");
     }
     if (old == NULL) {
         return ERR(
             err, REFUSED,
-            "the configuration has no " KEY ", so each node keeps its own pg_hba.conf. Edit those "
-            "files, or first put all of their rules there with `" CTL_NAME " edit-config`");
+            "the configuration has no " KEY
+            ", so each node keeps its own pg_hba.conf. Edit those files, or first move all of "
+            "their rules into that key with `" CTL_NAME " edit-config`");
     }
     job->rules = (struct admit_rules){
         .tree = tree,
@@ -247,9 +248,9 @@ static int refuse_size(const struct admission *job)
             (unsigned)LIMITS_CONFIG_BYTES);
     }
     return ctl_error(
-        "each line with samenet needs a copy for each of the %u networks, and then the "
-        "configuration would have more than its %u bytes. Give fewer and wider networks, or write "
-        "fewer lines with `" CTL_NAME " edit-config`",
+        "each rule for samenet needs a copy for each of the %u networks, and the configuration "
+        "would then exceed its limit of %u bytes. Specify fewer, larger networks, or combine rules "
+        "with `" CTL_NAME " edit-config`",
         (unsigned)job->addresses->count, (unsigned)LIMITS_CONFIG_BYTES);
 }
 
@@ -404,7 +405,8 @@ static int admit(struct ctl *ctl, struct admission *job)
         return ctl_fail(&err);
     }
     (void)printf(
-        "Success: the configuration is changed, and the nodes reload it.\n%s",
+        "Success: the configuration was changed, and the nodes are reloading it.\n"
+        "%s",
         job->rejects == job->removes ? ""
                                      : "Existing sessions stay connected. To disconnect them, use "
                                        "pg_terminate_backend().\n");
@@ -447,7 +449,7 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
         return ctl_fail(&err);
     }
     if (job.node.file.conf.witness) {
-        return ctl_error("this node is a witness; run the command on one with a PostgreSQL");
+        return ctl_error("this node is a witness; run the command on a node that has PostgreSQL");
     }
     edit_tell_edited_hba(job.cluster, &ctl->text);
     if (ctl_print(ctl) != CTL_OK) {

@@ -208,7 +208,7 @@ static int route_to_members(
         return ctl_error("no member of the cluster has the role \"%s\"", role);
     }
     if (!wanted->all && member_field(member, "host")[0] == '\0') {
-        return ctl_error("member \"%s\" runs no PostgreSQL", member_field(member, "name"));
+        return ctl_error("member \"%s\" does not run PostgreSQL", member_field(member, "name"));
     }
     route->member = wanted->all ? NULL : member;
     route->target = wanted->all ? choose_target(role, member) : NULL;
@@ -231,14 +231,13 @@ static int route_to_address(const struct node *cluster, struct route *route)
     const struct node *leader = member_find_leader(cluster);
 
     if (leader == NULL) {
-        return ctl_no_leader(cluster, "that has the floating address");
+        return ctl_no_leader(cluster, "that holds the virtual IP");
     }
     if (!take_address(leader, route)) {
         return ctl_error(
-            "the primary \"%s\" has no floating address. Set `vip` on each node; if it is set, "
-            "`" CTL_NAME
-            " check` says why the address is missing. Without one, use --via pgbouncer, "
-            "--all, or the address of your HAProxy",
+            "the primary \"%s\" has no virtual IP. Set `vip` on each node; if it is already set, "
+            "`" CTL_NAME " check` shows why the VIP is missing. Without a VIP, use --via "
+                         "pgbouncer, --all, or the address of your HAProxy",
             member_field(leader, "name"));
     }
     return CTL_OK;
@@ -291,16 +290,17 @@ static int choose_one_pgbouncer(
     if (wanted->name == NULL) {
         return take_pooled_address(cluster, route)
                    ? CTL_OK
-                   : ctl_error(
-                         "node-postgres takes only one host, so it needs a floating address "
-                         "and a PgBouncer on each node. Or choose one PgBouncer with --member");
+                   : ctl_error("node-postgres accepts only one host, so it requires a virtual IP "
+                               "and PgBouncer on each node. Alternatively, choose one PgBouncer "
+                               "with --member");
     }
     if (member == NULL) {
         return select_unknown(tree_child(cluster, "members"), wanted->name);
     }
     if (!leads_to(route, member)) {
         return ctl_error(
-            "member \"%s\" has no PgBouncer; `" CTL_NAME " pgbouncer enable` sets one up there",
+            "member \"%s\" has no PgBouncer; run `" CTL_NAME
+            " pgbouncer enable` there to set it up",
             wanted->name);
     }
     route->member = member;
@@ -337,16 +337,16 @@ static int route_to_pgbouncers(
         return ctl_fail(&err);
     }
     if (!found) {
-        return ctl_error("no node is known to have a PgBouncer. `" CTL_NAME
-                         " pgbouncer enable` sets "
-                         "one up; if you have done that by hand, run this command on such a node. "
-                         "Without one, use --via vip, --all, or the address of your HAProxy");
+        return ctl_error(
+            "no node is known to run PgBouncer. Set it up with `" CTL_NAME
+            " pgbouncer enable`; if you set it up manually, run this command on a node that has "
+            "it. Without PgBouncer, use --via vip, --all, or the address of your HAProxy");
     }
     if (route->port[0] == '\0') {
         text_copy_cut(route->port, sizeof route->port, PGBOUNCER_PORT);
         (void)fputs(
-            "Note: the string has PgBouncer's usual port. If you have set pgbouncer.port, run this "
-            "command on a node.\n",
+            "Note: the string uses PgBouncer's default port. If you have set pgbouncer.port, run "
+            "this command on a node.\n",
             stderr);
     }
     return wanted->name != NULL || text_equal(wanted->driver, "node")
@@ -388,9 +388,9 @@ static void add_ways_to_primary(
         text_addf(out, "%s%s", i == 0 ? "" : i + 1 < count ? ", " : " or ", ways[i]);
     }
     if (count == 0) {
-        text_add(out, "port " HAPROXY_PRIMARY_PORT " of an HAProxy");
+        text_add(out, "HAProxy's port " HAPROXY_PRIMARY_PORT "");
     } else if (wanted->role != NULL || wanted->name != NULL) {
-        text_addf(out, " in the place of %s", wanted->role != NULL ? "--role" : "--member");
+        text_addf(out, " instead of %s", wanted->role != NULL ? "--role" : "--member");
     }
 }
 
@@ -406,17 +406,16 @@ static void hint(
     if (member_is_leader(member) && !takes_any) {
         add_ways_to_primary(ctl, wanted, cluster, &text);
     } else if (text_equal(wanted->driver, "node")) {
-        text_add(
-            &text, "port " HAPROXY_REPLICAS_PORT " of an HAProxy, which leads to the replicas");
+        text_add(&text, "HAProxy's port " HAPROXY_REPLICAS_PORT ", which routes to the replicas");
     } else if (wanted->name != NULL) {
-        text_add(&text, "--all --role replica in the place of --member");
+        text_add(&text, "--all --role replica instead of --member");
     } else {
         text_addf(&text, "--all --role %s", takes_any ? "any" : "replica");
     }
     (void)fprintf(
         stderr,
-        "Hint: this string names one node, whose role changes in a switchover. For an application "
-        "use %s.\n",
+        "Hint: this string points to one node, whose role changes in a switchover. For an "
+        "application, use %s.\n",
         ways);
 }
 
@@ -427,17 +426,17 @@ static void advise(const struct wanted *wanted, const struct route *route)
 {
     if (route->encrypts && wanted->authority == NULL) {
         (void)fputs(
-            "Note: with this string the client encrypts, but accepts any server. To verify the "
-            "cluster, copy the output of `" CTL_NAME " tls authority` to the client, and name that "
-            "file with --sslrootcert.\n",
+            "Note: with this string the client uses encryption, but does not verify the server. To "
+            "verify it, copy the output of `" CTL_NAME
+            " tls authority` to the client, and specify that file with --sslrootcert.\n",
             stderr);
     } else if (
         text_equal(wanted->driver, "node") && wanted->authority == NULL &&
         text_starts_with(member_field(route->member, "api_url"), "https:")) {
         (void)fputs(
-            "Warning: node-postgres does not encrypt with this string, so a cluster that demands "
-            "TLS refuses it. Copy the output of `" CTL_NAME " tls authority` to the client, and "
-            "name that file with --sslrootcert.\n",
+            "Warning: node-postgres does not use encryption with this string, so a cluster that "
+            "requires TLS rejects it. Copy the output of `" CTL_NAME
+            " tls authority` to the client, and specify that file with --sslrootcert.\n",
             stderr);
     }
 }
@@ -448,7 +447,7 @@ static bool knows_driver(const char *driver)
         return true;
     }
     (void)ctl_error(
-        "--driver takes libpq, jdbc or node, and not \"%s\". For psycopg and other drivers on "
+        "--driver must be libpq, jdbc or node, not \"%s\". For psycopg and other drivers based on "
         "libpq, use --driver libpq",
         driver);
     return false;
@@ -460,10 +459,10 @@ static bool knows_via(const char *via)
         return true;
     }
     (void)ctl_error(
-        "--via takes vip or pgbouncer, and not \"%s\"%s", via,
+        "--via must be vip or pgbouncer, not \"%s\"%s", via,
         text_equal_nocase(via, "haproxy")
-            ? ". The cluster does not know where HAProxy runs; give the application that machine "
-              "and port " HAPROXY_PRIMARY_PORT
+            ? ". The cluster does not know where HAProxy runs; point the application to that "
+              "machine, port " HAPROXY_PRIMARY_PORT
             : "");
     return false;
 }
@@ -473,27 +472,26 @@ static int check_options(const struct wanted *wanted)
     const bool via_vip = wanted->via != NULL && text_equal(wanted->via, "vip");
 
     if (wanted->role != NULL && wanted->name != NULL) {
-        return ctl_error("a role and a member exclude each other");
+        return ctl_error("--role and --member cannot be used together");
     }
     if (wanted->via != NULL && (wanted->all || wanted->role != NULL)) {
         return ctl_error(
-            "--via %s always leads to the primary; leave out %s", wanted->via,
+            "--via %s always connects to the primary; omit %s", wanted->via,
             wanted->all ? "--all" : "--role");
     }
     if (via_vip && wanted->name != NULL) {
-        return ctl_error("the floating address moves with the primary; leave out --member");
+        return ctl_error("the virtual IP moves with the primary; omit --member");
     }
     if (wanted->all && text_equal(wanted->driver, "node") && names_replica(wanted->role)) {
-        return ctl_error(
-            "node-postgres takes only one host; for the replicas use port " HAPROXY_REPLICAS_PORT
-            " of an HAProxy");
+        return ctl_error("node-postgres accepts only one host; for the replicas, use HAProxy's "
+                         "port " HAPROXY_REPLICAS_PORT "");
     }
     if (wanted->all && text_equal(wanted->driver, "node")) {
-        return ctl_error("node-postgres takes only one host; use --via vip in the place of --all, "
-                         "or put HAProxy into the string");
+        return ctl_error("node-postgres accepts only one host; use --via vip instead of --all, or "
+                         "connect through HAProxy");
     }
     if (wanted->all && wanted->name != NULL) {
-        return ctl_error("--all names every member; leave out --member");
+        return ctl_error("--all lists every member; omit --member");
     }
     return CTL_OK;
 }
@@ -528,16 +526,17 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
     const struct options_spec specs[] = {
         OPTION_VALUE(
             "role", 'r', &wanted.role, "leader|replica|any",
-            "a member with this role; the default is the leader"),
-        OPTION_VALUE("member", 'm', &wanted.name, "MEMBER", "this member"),
+            "connect to a member with this role (default: leader)"),
+        OPTION_VALUE("member", 'm', &wanted.name, "MEMBER", "connect to this member"),
         OPTION_VALUE(
             "via", 0, &wanted.via, "vip|pgbouncer",
-            "the floating address, or the nodes' PgBouncers: for an application"),
-        OPTION_FLAG("all", 0, &wanted.all, "all members, with keepalives: for an application"),
-        OPTION_VALUE("driver", 0, &wanted.driver, "libpq|jdbc|node", "a string for this driver"),
+            "connect through the virtual IP or PgBouncer (for applications)"),
+        OPTION_FLAG("all", 0, &wanted.all, "list all members, with keepalives (for applications)"),
+        OPTION_VALUE(
+            "driver", 0, &wanted.driver, "libpq|jdbc|node", "format the string for this driver"),
         OPTION_VALUE(
             "sslrootcert", 0, &wanted.authority, "FILE",
-            "verify the cluster, with the client's copy of `tls authority`"),
+            "verify the server with the client's copy of `tls authority`"),
     };
     struct node *cluster = NULL;
     struct err err;

@@ -76,7 +76,7 @@ static int apply_setting(
     struct err err;
 
     if (equals == NULL) {
-        return ctl_error("\"%s\": this is not KEY=VALUE", setting);
+        return ctl_error("\"%s\" is not in the form KEY=VALUE", setting);
     }
     text_init(&text, path, sizeof path);
     text_add(&text, prefix);
@@ -92,7 +92,7 @@ static int apply_setting(
         return ctl_error("\"%s\": %s", setting, err.text);
     }
     if (text_overflowed(&text) || value == NULL || !edit_set(&ctl->tree, config, path, value)) {
-        return ctl_error("\"%s\" is not a valid path of a setting", setting);
+        return ctl_error("\"%s\" is not a valid setting name", setting);
     }
     return CTL_OK;
 }
@@ -118,7 +118,7 @@ static enum status parse_map(
 
     return status != STATUS_OK || (*root)->kind == NODE_MAP
                ? status
-               : ERR(err, INVALID, "%s: this is not a map of settings", file);
+               : ERR(err, INVALID, "%s: expected a YAML map of settings", file);
 }
 
 static int read_file(struct ctl *ctl, const char *path, struct node **root)
@@ -149,7 +149,8 @@ static int make_wanted(struct ctl *ctl, const struct change *change, struct node
         if (status == CTL_OK &&
             (*config)->count == 0) { /* Most often a command before it failed. */
             return ctl_error(
-                "%s has no settings, and would remove all; give at least one, such as ttl",
+                "%s contains no settings, and would remove all of them; include at least one, such "
+                "as ttl",
                 change->replace);
         }
     } else if (change->apply != NULL) {
@@ -208,13 +209,12 @@ static int show_difference(struct ctl *ctl, const char *before, const struct nod
     }
     text_init(&text, lines, DIFFERENCE_BYTES);
     if (diff_unified(before, after, &text, &err) != STATUS_OK) {
-        status = ctl_error("could not show the difference: %s; --quiet skips it", err.text);
+        status = ctl_error("could not show the diff: %s; use --quiet to skip it", err.text);
         goto out;
     }
     add_difference(lines, &ctl->text);
-    status = text_overflowed(&text)
-                 ? ctl_error("the difference is too long to be shown; use --quiet")
-                 : ctl_print(ctl);
+    status = text_overflowed(&text) ? ctl_error("the diff is too long to show; use --quiet")
+                                    : ctl_print(ctl);
 
 out:
     free(lines);
@@ -239,12 +239,11 @@ static enum outcome report(struct client_answer *answer, struct text *wrong)
         return OUTCOME_DONE;
     case 400:
     case 422:
-        text_addf(wrong, "the configuration was refused: %s", body);
+        text_addf(wrong, "the configuration was rejected: %s", body);
         return OUTCOME_WRONG;
     case 409:
     case 412:
-        (void)ctl_error(
-            "the configuration was changed by somebody else meanwhile; run edit-config again");
+        (void)ctl_error("the configuration was changed concurrently; run edit-config again");
         return OUTCOME_ENDED;
     default:
         (void)ctl_error("the configuration was not changed: %ld, %s", answer->code, body);
@@ -294,11 +293,11 @@ static void tell_ttl(const struct edited *edited, const struct node *wanted)
     (void)printf(
         "The new ttl takes effect %s%" PRIu64 " s after the change. %s\n",
         step == NULL ? "" : "at most ", (wait_ms + 999) / 1000,
-        takes_steps ? "Until then ttl rises in steps that at most double it, so a mistake that is "
-                      "corrected soon costs little"
-                    : "Until then a lease of the primary may run for the longer of the old and the "
-                      "new ttl, so a failover may take that long. After a failover the wait for "
-                      "the new ttl begins again. A further change of ttl waits for this one");
+        takes_steps ? "Until then, ttl rises in steps that at most double it, so a mistake has "
+                      "little effect if you correct it soon"
+                    : "Until then, the leader lease may last for the longer of the old and the new "
+                      "ttl, so a failover may take that long. A failover restarts the wait for the "
+                      "new ttl. Any further change of ttl waits for this one");
 }
 
 /* Somebody else was faster. True if that changed other settings, so that the same difference is
@@ -411,7 +410,11 @@ static void advise_parameters(
 
         if (key != NULL && misspelt_is_parameter(key) &&
             misspelt_key(conf_table(CONF_TABLE_DYNAMIC), key, &length) == NULL) {
-            text_addf(out, "\nFor a parameter of PostgreSQL, write: -p %s", setting);
+            text_addf(
+                out,
+                "\n"
+                "For a PostgreSQL parameter, use: -p %s",
+                setting);
         }
     }
 }
@@ -442,7 +445,7 @@ static int edit_by_options(
     }
     /* Without a difference nobody was asked yet. */
     if (change->taken.count > 0 && !change->force && tree_equal(edited->config, wanted) &&
-        !prompt_confirm("Go on?")) {
+        !prompt_confirm("Continue?")) {
         return CTL_FAILED;
     }
     return take_finish(ctl, edited->cluster, &change->taken, wanted);
@@ -473,7 +476,11 @@ static enum status add_comment(const char *why, const char *typed, char **text, 
     for (; *why != '\0'; why++) {
         text_addf(&out, "%c", *why == '\n' ? ' ' : *why);
     }
-    text_addf(&out, "\n" COMMENT " Correct it, or save it unchanged to give up.\n%s", typed);
+    text_addf(
+        &out,
+        "\n" COMMENT " Correct it, or save it unchanged to cancel.\n"
+        "%s",
+        typed);
     return STATUS_OK;
 }
 
@@ -514,7 +521,8 @@ static int keep_text(const char *path, const char *before)
     if (editor_read(path, &data, &length, &err) == STATUS_OK && text_equal(data, before)) {
         editor_remove(path);
     } else {
-        (void)ctl_error("the edited text is kept: edit-config --replace %s", path);
+        (void)ctl_error(
+            "your edits were saved; to apply them, use: edit-config --replace %s", path);
     }
     free(data);
     return CTL_FAILED;
@@ -615,34 +623,36 @@ int cmd_edit_config(struct ctl *ctl, int argc, char **argv)
     static const char usage[] = "edit-config [OPTION]... [CLUSTER]";
     struct change change = {.quiet = false};
     const struct options_spec specs[] = {
-        OPTION_FLAG("quiet", 'q', &change.quiet, "do not show the difference"),
+        OPTION_FLAG("quiet", 'q', &change.quiet, "do not show the diff"),
         OPTION_LIST(
             "set", 's', &change.settings, "KEY=VALUE",
             "change this setting; the value null removes it"),
         OPTION_LIST(
-            "pg", 'p', &change.parameters, "NAME=VALUE", "change this parameter of PostgreSQL"),
+            "pg", 'p', &change.parameters, "NAME=VALUE", "change this PostgreSQL parameter"),
         OPTION_VALUE(
-            "apply", 0, &change.apply, "FILE", "change what this file names; - is standard input"),
+            "apply", 0, &change.apply, "FILE",
+            "apply the settings in this file; - is standard input"),
         OPTION_VALUE(
-            "replace", 0, &change.replace, "FILE", "replace the whole configuration by this file"),
+            "replace", 0, &change.replace, "FILE",
+            "replace the whole configuration with this file"),
         OPTION_LIST(
             "take", 0, &change.taken, "MEMBER:NAME",
-            "take over a parameter of ALTER SYSTEM, or the edited pg_hba, from this member"),
-        OPTION_FLAG("force", 0, &change.force, "do not ask whether this is meant"),
+            "import an ALTER SYSTEM parameter, or the edited pg_hba, from this member"),
+        OPTION_FLAG("force", 0, &change.force, "do not ask for confirmation"),
     };
     struct node *cluster = NULL;
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
     if (call.count > 1) {
-        (void)ctl_error("write each setting as -s KEY=VALUE, without spaces or in quotes");
+        (void)ctl_error("specify each setting as -s KEY=VALUE, and quote it if it contains spaces");
     }
     if (!call.ok || call.count > 1 || (change.apply != NULL && change.replace != NULL)) {
         return ctl_call_usage(&call, usage);
     }
     if (change.taken.count > 0 && (change.apply != NULL || change.replace != NULL ||
                                    change.settings.count > 0 || change.parameters.count > 0)) {
-        (void)ctl_error("--take cannot be used with other changes; make them one after the other");
+        (void)ctl_error("--take cannot be combined with other changes; make them separately");
         return CTL_USAGE;
     }
     if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {

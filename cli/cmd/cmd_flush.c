@@ -72,7 +72,7 @@ int cmd_flush(struct ctl *ctl, int argc, char **argv)
     bool force = false;
     const struct options_spec specs[] = {
         OPTION_VALUE("role", 'r', &role, "leader|replica|any", "only members with this role"),
-        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+        OPTION_FLAG("force", 0, &force, "do not ask for confirmation"),
     };
     struct node *cluster = NULL;
     struct select_arguments arguments;

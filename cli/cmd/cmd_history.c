@@ -24,9 +24,10 @@ int cmd_history(struct ctl *ctl, int argc, char **argv)
     bool verbose = false;
     const char *format = "pretty";
     const struct options_spec specs[] = {
-        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
+        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "output format"),
         OPTION_FLAG(
-            "verbose", 'v', &verbose, "each choice of a primary, and whether commits were safe"),
+            "verbose", 'v', &verbose,
+            "show each election of a primary, and whether commits were safe"),
     };
     struct node *cluster = NULL;
     struct node *history = NULL;

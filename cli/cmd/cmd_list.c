@@ -7,9 +7,9 @@ int cmd_list(struct ctl *ctl, int argc, char **argv)
     struct listing view = {.form = ROWS_PRETTY};
     const char *format = "pretty";
     const struct options_spec specs[] = {
-        OPTION_FLAG("extended", 'e', &view.extended, "show positions, tags and more"),
-        OPTION_FLAG("timestamp", 't', &view.timestamp, "begin with the time"),
-        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
+        OPTION_FLAG("extended", 'e', &view.extended, "also show WAL positions, tags and more"),
+        OPTION_FLAG("timestamp", 't', &view.timestamp, "print the current time first"),
+        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "output format"),
         WATCH_OPTIONS(view.watch),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));

@@ -40,7 +40,9 @@ static bool collect(
         } else if (events != NULL) {
             add_told(ctl, events, name, rows);
             (void)fprintf(
-                stderr, "\"%s\" does not answer, so this is what it has told the others.\n", name);
+                stderr,
+                "\"%s\" is not responding, so this is what it last reported to the other nodes.\n",
+                name);
         } else {
             (void)ctl_fail(&err);
             all = false;
@@ -71,11 +73,11 @@ static bool is_complete(const struct node *events, const struct node *rows)
          loss = loss->next) {
         if (text_equal(member_field(loss, "state"), "possible") && !has_report_of(rows, loss)) {
             (void)ctl_error(
-                "the list may be incomplete, because \"%s\" has not reported what the change to "
-                "epoch %s has lost; it does so when it is rewound, or rebuilt by `reinit`, which "
-                "saves those transactions first. Commits that a return to a snapshot has removed "
-                "are never listed. If its data are gone, run "
-                "`" CTL_NAME " lost --acknowledge`",
+                "the list may be incomplete, because \"%s\" has not reported what was lost in the "
+                "change to epoch %s. It reports this when it is rewound, or rebuilt by `reinit`, "
+                "which saves those transactions first. Commits that were removed by reverting to a "
+                "snapshot are never listed. If its data is gone, run `" CTL_NAME
+                " lost --acknowledge`",
                 member_field(loss, "node"), member_field(loss, "epoch"));
             complete = false;
         }
@@ -91,7 +93,7 @@ static void add_unacknowledged(struct ctl *ctl, const struct node *events)
         outlook_add_losses(losses, "", &ctl->text);
         text_add(
             &ctl->text,
-            "`list` and `check` say so until you run `" CTL_NAME " lost --acknowledge`.\n");
+            "`list` and `check` report this until you run `" CTL_NAME " lost --acknowledge`.\n");
     }
 }
 
@@ -106,26 +108,26 @@ static int show_reports(struct ctl *ctl, const struct node *cluster, enum rows_f
     int status = CTL_OK;
 
     if (rows == NULL || tree_full(&ctl->tree)) {
-        return ctl_error("there are too many reports to be shown");
+        return ctl_error("there are too many reports to show");
     }
     if (form == ROWS_PRETTY && rows->first == NULL) {
         text_add(
             &ctl->text, all ? "No member has reported a lost transaction.\n"
-                            : "No member that answers has reported a lost transaction.\n");
+                            : "No reachable member has reported a lost transaction.\n");
         text_add(
-            &ctl->text, "A member looks for them when it is rewound or rebuilt, in the WAL that it "
-                        "still has.\n");
+            &ctl->text, "A member searches its remaining WAL for lost transactions when it is "
+                        "rewound or rebuilt.\n");
     } else {
         rows_lost_layout(&layout);
         status = show_rows(ctl, rows, &layout, form);
     }
     if (status == CTL_OK && form == ROWS_PRETTY && rows->first != NULL) {
         text_add(
-            &ctl->text,
-            "The reports are on these members, usually in <data_dir>.lost, with the WAL\n"
-            "if it fits into postgresql.lost_wal_keep_size.\n"
-            "Clients may have been told that these were committed, unless they still waited for a "
-            "synchronous replica.\n");
+            &ctl->text, "The reports are stored on these members, usually in <data_dir>.lost, "
+                        "together with the WAL\n"
+                        "if it fits within postgresql.lost_wal_keep_size.\n"
+                        "Clients may have seen these transactions commit, unless they were still "
+                        "waiting for a synchronous replica.\n");
     }
     if (status == CTL_OK && form == ROWS_PRETTY) {
         add_unacknowledged(ctl, events);
@@ -177,10 +179,10 @@ int cmd_lost(struct ctl *ctl, int argc, char **argv)
     const char *format = "pretty";
     bool acknowledges = false;
     const struct options_spec specs[] = {
-        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "the form of the output"),
+        OPTION_VALUE("format", 'f', &format, "pretty|tsv|json|yaml", "output format"),
         OPTION_FLAG(
             "acknowledge", 0, &acknowledges,
-            "end the warnings about the losses so far; the reports stay"),
+            "clear the warnings about past losses; the reports are kept"),
     };
     struct node *cluster = NULL;
     struct err err;

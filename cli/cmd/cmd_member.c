@@ -28,7 +28,7 @@
 static const char *vote_of(const struct node *member)
 {
     if (!member_flag(member, "in_raft")) {
-        return "no member";
+        return "not a member";
     }
     if (member_flag(member, "voter")) {
         return "yes";
@@ -47,11 +47,11 @@ static void add_majority(const struct node *members, struct text *out)
         heard += member_flag(at, "voter") && member_flag(at, "fresh");
     }
     if (voters == 0) {
-        text_add(out, " The cluster has no members yet; `" CTL_NAME " list` says why\n");
+        text_add(out, " The cluster has no members yet; `" CTL_NAME " list` shows why\n");
         return;
     }
     text_addf(
-        out, " %u of %u voters are heard, and %u %s needed\n", heard, voters, voters / 2 + 1,
+        out, " %u of %u voters are reachable, and %u %s needed\n", heard, voters, voters / 2 + 1,
         voters == 1 ? "is" : "are");
 }
 
@@ -74,7 +74,7 @@ static int list_votes(struct ctl *ctl)
     }
     members = tree_child(state, "members");
     if (members == NULL) {
-        return ctl_error("the node does not tell its members");
+        return ctl_error("the node did not report its members");
     }
     for (const struct node *at = members->first; at != NULL && table.row_count < ROWS_MAX;
          at = at->next) {
@@ -126,7 +126,7 @@ static int remove_member(struct ctl *ctl, const struct node *member)
         status = ctl_fail(&err);
     } else if (answer.code == 200) {
         (void)printf(
-            "Success: member %s is removed. Before it joins again, empty its raft.data_dir\n",
+            "Success: member %s was removed. Before it joins again, empty its raft.data_dir\n",
             name);
         status = CTL_OK;
     } else {
@@ -219,7 +219,7 @@ static int admit(
     if (is_made(cluster) &&
         (member_addresses_let_in(ctl, node, old, &err) != STATUS_OK ||
          member_addresses_change_proxy(ctl, cluster, node, false, &err) != STATUS_OK)) {
-        (void)printf("Warning: %s. Do that by hand.\n", err.text);
+        (void)printf("Warning: %s. Do that manually.\n", err.text);
     }
     if (is_made(cluster)) {
         tell_of_pgbouncer(ctl, cluster, node);
@@ -243,7 +243,8 @@ static int add_member(
         return ctl_fail(&err);
     }
     if (is_witness && reads_only) {
-        return ctl_error("a witness serves no reads; give --witness or --read-replica");
+        return ctl_error(
+            "a witness cannot serve reads; specify either --witness or --read-replica");
     }
     node.witness = is_witness;
     node.reads_only = reads_only;
@@ -251,13 +252,13 @@ static int add_member(
     node.joins = is_made(cluster);
     if (cluster != NULL && member_find(cluster, node.name) != NULL) {
         return ctl_error(
-            "%s is a member already. If its machine is lost, use: member replace %s", node.name,
+            "%s is already a member. If its machine is lost, use: member replace %s", node.name,
             node.name);
     }
     if (tree_child(cluster, "members") != NULL &&
         tree_child(cluster, "members")->count >= PLAN_NODES_MAX) {
         return ctl_error(
-            "a cluster has at most %d members; remove one first: member remove NAME",
+            "a cluster can have at most %d members; remove one first: member remove NAME",
             PLAN_NODES_MAX);
     }
     if (check_address(cluster, &node, &err) != STATUS_OK ||
@@ -279,7 +280,8 @@ static enum status read_replacement(
             text_copy_cut(node->site, sizeof node->site, old->site);
         }
     } else if (plan_host(old)[0] == '\0') {
-        status = ERR(err, INVALID, "the address of %s is not known; give %s=ADDRESS", text, text);
+        status =
+            ERR(err, INVALID, "the address of %s is not known; specify %s=ADDRESS", text, text);
     } else {
         *node = *old;
         text_copy_cut(node->host, sizeof node->host, plan_host(old));
@@ -302,8 +304,8 @@ static const struct node *find_tags(struct ctl *ctl, const struct node *cluster,
         }
     }
     (void)printf(
-        "Warning: no daemon remembers the tags of %s, so the new node gets none, and may become\n"
-        "the primary. To give it tags, press Ctrl-C, and add: --tags 'nofailover: true'\n",
+        "Warning: the tags of %s are no longer known, so the new node gets none, and may become\n"
+        "the primary. To set tags, press Ctrl-C, and add: --tags 'nofailover: true'\n",
         name);
     return NULL;
 }
@@ -323,13 +325,13 @@ static int replace_member(
     name[strcspn(name, "=")] = '\0';
     member = cluster == NULL ? NULL : member_find(cluster, name);
     if (member == NULL) {
-        return ctl_error("no member has the name %s; for a new one use: member add", name);
+        return ctl_error("there is no member named %s; to add a new one, use: member add", name);
     }
     if (!text_equal(member_field(member, "state"), "unknown") &&
         !text_equal(member_field(member, "state"), "stopped")) {
         return ctl_error(
-            "%s still runs. Stop its daemon before another machine takes its place. To copy only "
-            "its data anew, use: reinit",
+            "%s is still running. Stop its daemon before you replace its machine. To rebuild only "
+            "its data, use: reinit",
             name);
     }
     member_addresses_read_member(member, &old);
@@ -381,13 +383,14 @@ static void tell_of_left_pgbouncer(struct ctl *ctl, const char *name)
 
     if (glance_at_config(ctl, &config, &err) != STATUS_OK) {
         (void)printf(
-            "Note: it is not known whether %s has a PgBouncer: %s. If it has, take that host out "
-            "of the clients' connection strings, and run `" CTL_NAME " pgbouncer disable` there.\n",
+            "Note: could not check whether %s runs PgBouncer: %s. If it does, remove that host "
+            "from the clients' connection strings, and run `" CTL_NAME
+            " pgbouncer disable` there.\n",
             name, err.text);
     } else if (pooling_is_enabled(config, name)) {
         (void)printf(
-            "Warning: the PgBouncer of %s will not follow the next primary. Take that host out of "
-            "the clients' connection strings, and run `" CTL_NAME " pgbouncer disable` there.\n",
+            "Warning: PgBouncer on %s will not follow the next primary. Remove that host from the "
+            "clients' connection strings, and run `" CTL_NAME " pgbouncer disable` there.\n",
             name);
     }
 }
@@ -402,7 +405,7 @@ static int dismiss(struct ctl *ctl, const struct node *cluster, const struct nod
     text_copy_cut(node.name, sizeof node.name, member_field(member, "name"));
     if (status == CTL_OK &&
         member_addresses_change_proxy(ctl, cluster, &node, true, &err) != STATUS_OK) {
-        (void)printf("Warning: %s. Do that by hand.\n", err.text);
+        (void)printf("Warning: %s. Do that manually.\n", err.text);
     }
     if (status == CTL_OK) {
         member_partners_update(ctl, members, NULL, node.name);
@@ -422,11 +425,11 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
     struct node *tags = NULL;
     struct meeting meeting = {.count = 0};
     const struct options_spec specs[] = {
-        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
-        OPTION_FLAG("witness", 0, &is_witness, "the new node votes and runs no PostgreSQL"),
+        OPTION_FLAG("force", 0, &force, "do not ask for confirmation"),
+        OPTION_FLAG("witness", 0, &is_witness, "the new node votes, but does not run PostgreSQL"),
         OPTION_FLAG(
             "read-replica", 0, &reads_only,
-            "the new node serves reads, has no vote, and does not become the primary"),
+            "the new node serves reads, but never votes or becomes the primary"),
         OPTION_VALUE(
             "tags", 0, &typed, "YAML", "the tags of the new node, such as 'nofailover: true'"),
         MEETING_OPTION(&meeting),
@@ -443,7 +446,7 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
         (tree_yaml_parse(&ctl->tree, typed, strlen(typed), NULL, &tags, &err) != STATUS_OK ||
          tags == NULL || tags->kind != NODE_MAP)) {
         return ctl_error(
-            "--tags %s: give a map, such as '{nofailover: true, nosync: true}'", typed);
+            "--tags %s: specify a map, such as '{nofailover: true, nosync: true}'", typed);
     }
     if (call.count == 1 && text_equal(call.words[0], "list")) {
         return list_votes(ctl);

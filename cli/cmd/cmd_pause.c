@@ -5,7 +5,7 @@ int cmd_pause(struct ctl *ctl, int argc, char **argv)
 {
     bool wait = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG("wait", 0, &wait, "wait until all members have followed"),
+        OPTION_FLAG("wait", 0, &wait, "wait until all members are paused"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 

@@ -5,9 +5,10 @@ int cmd_promote_cluster(struct ctl *ctl, int argc, char **argv)
 {
     struct standby_change change = {.demotes = false};
     const struct options_spec specs[] = {
-        OPTION_FLAG("force", 0, &change.force, "do not ask"),
+        OPTION_FLAG("force", 0, &change.force, "do not ask for confirmation"),
         OPTION_FLAG(
-            "lose-commits", 0, &change.loses_commits, "promote even if the archive lacks WAL"),
+            "lose-commits", 0, &change.loses_commits,
+            "promote even if WAL is missing from the archive"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 

@@ -163,7 +163,7 @@ static int connect_to(struct ctl *ctl, struct request *request, struct query **q
     }
     find_servers(request, cluster);
     if (request->hosts[0] == '\0') {
-        return fail_to_connect(ctl, request, "there is no such PostgreSQL");
+        return fail_to_connect(ctl, request, "no PostgreSQL server matches");
     }
     request->target.role = role_of_server(request, cluster);
     return log_in(ctl, request, query, &err) == STATUS_OK ? CTL_OK
@@ -339,32 +339,32 @@ int cmd_query(struct ctl *ctl, int argc, char **argv)
     char password[SECRET_SIZE];
     const struct options_spec specs[] = {
         OPTION_VALUE("command", 'c', &request.command, "SQL", "run these statements"),
-        OPTION_VALUE("file", 'f', &request.file, "FILE", "run the statements of this file"),
-        OPTION_VALUE("format", 0, &format, "pretty|tsv|json|yaml", "the form of the output"),
-        OPTION_VALUE("delimiter", 0, &request.delimiter, "TEXT", "what separates columns in tsv"),
+        OPTION_VALUE("file", 'f', &request.file, "FILE", "run the statements in this file"),
+        OPTION_VALUE("format", 0, &format, "pretty|tsv|json|yaml", "output format"),
+        OPTION_VALUE("delimiter", 0, &request.delimiter, "TEXT", "column separator for tsv"),
         OPTION_VALUE(
             "role", 'r', &request.role, "leader|replica|any",
-            "on a member with this role; the default is the leader"),
-        OPTION_VALUE("member", 'm', &request.member, "MEMBER", "on this member"),
-        OPTION_VALUE("dbname", 'd', &request.target.database, "NAME", "in this database"),
-        OPTION_VALUE("username", 'U', &request.target.username, "NAME", "as this user"),
-        OPTION_FLAG("password", 0, &ask_password, "ask for the password of the user"),
+            "run on a member with this role (default: leader)"),
+        OPTION_VALUE("member", 'm', &request.member, "MEMBER", "run on this member"),
+        OPTION_VALUE("dbname", 'd', &request.target.database, "NAME", "connect to this database"),
+        OPTION_VALUE("username", 'U', &request.target.username, "NAME", "connect as this user"),
+        OPTION_FLAG("password", 0, &ask_password, "prompt for the user's password"),
         WATCH_OPTIONS(watch),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
     if (call.count > 1) {
-        (void)ctl_error("write the statement behind -c, in quotes");
+        (void)ctl_error("put the statement after -c, in quotes");
     }
     if (!call.ok || call.count > 1 || !show_form(format, &request.form) || !show_watch(&watch) ||
         !select_role(request.role)) {
         return ctl_call_usage(&call, usage);
     }
     if ((request.command == NULL) == (request.file == NULL)) {
-        return ctl_error("give either --command or --file");
+        return ctl_error("specify either --command or --file");
     }
     if (request.role != NULL && request.member != NULL) {
-        return ctl_error("a role and a member exclude each other");
+        return ctl_error("--role and --member cannot be used together");
     }
     if (ask_password) {
         if (!prompt_secret("Password", password, sizeof password)) {

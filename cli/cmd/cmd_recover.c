@@ -26,8 +26,8 @@ static void warn_of_strict_mode(const struct node *config)
     if (member_flag(config, "synchronous_mode_strict") && !text_equal(mode, "") &&
         !text_equal(mode, "off") && !text_equal(mode, "false")) {
         (void)printf(
-            "Every commit waits until there is a replica. To end that, use \"%s edit-config -s "
-            "synchronous_mode_strict=false\".\n",
+            "All commits wait until there is a replica. To let them complete, run \"%s edit-config "
+            "-s synchronous_mode_strict=false\".\n",
             CTL_NAME);
     }
 }
@@ -84,7 +84,7 @@ static int make_primary(struct ctl *ctl, const char *name)
             is_asked = true;
             ctl_put_text(ctl, body, "candidate", name);
             if (era_ask(ctl, "/failover", body) != CTL_OK) {
-                (void)printf("Waiting to see whether %s becomes the primary all the same.\n", name);
+                (void)printf("Waiting to see whether %s becomes the primary anyway.\n", name);
             }
         }
         if (!await_more(&await)) {
@@ -93,11 +93,11 @@ static int make_primary(struct ctl *ctl, const char *name)
         is_up = era_runs(ctl, name, &leads);
     }
     if (leads == NULL) {
-        return ctl_error("%s is not the primary yet; \"%s list\" says why", name, CTL_NAME);
+        return ctl_error("%s is not the primary yet; \"%s list\" shows why", name, CTL_NAME);
     }
     (void)printf(
-        "%s is the %s. For new nodes use \"%s member add\". An old one that was off takes "
-        "no part before its raft.data_dir is emptied.\n",
+        "%s is the %s. To add nodes, use \"%s member add\". A former node that was down cannot "
+        "rejoin until you empty its raft.data_dir.\n",
         name, leads, CTL_NAME);
     return CTL_OK;
 }
@@ -109,16 +109,16 @@ static bool is_meant(const struct node *state, const char *name)
     const char *end = member_field(postgresql, "wal_end");
 
     (void)printf(
-        "Use this only if a majority of the voters is lost for good. What they have and %s lacks "
-        "is lost.\n",
+        "Use this only if a majority of the voters is permanently lost. Any of their data that %s "
+        "does not have will be lost.\n",
         name);
     if (end[0] != '\0') {
         (void)printf(
-            "The WAL of %s ends in epoch %s, at %s. If other nodes are left, start them first: "
-            "\"%s list\" then names the one with the newest data.\n",
+            "The WAL of %s ends in epoch %s, at %s. If other nodes survive, start them first: \"%s "
+            "list\" then shows which one has the newest data.\n",
             name, member_field(postgresql, "wal_epoch"), end, CTL_NAME);
     }
-    return era_confirm(name, "go on alone");
+    return era_confirm(name, "continue alone");
 }
 
 /* --- A new cluster without the missing partners --- */
@@ -128,16 +128,17 @@ static bool is_new_cluster_meant(const struct node *state, const char *name, boo
     for (const struct node *at = member_first(tree_child(state, "raft"), "peers"); at != NULL;
          at = at->next) {
         if (!member_flag(at, "connected")) {
-            (void)printf("%s does not answer.\n", member_field(at, "address"));
+            (void)printf("%s is not responding.\n", member_field(at, "address"));
         }
     }
     (void)printf(
-        "%s begins a new cluster with the nodes that answer, and with their data. If they have "
-        "none, the database is empty.\n"
-        "If a missing node has belonged to a cluster, it must be off for good, or there will be "
-        "two primaries.\n",
+        "%s will start a new cluster with the reachable nodes and their data. If they have no "
+        "data, the database will be empty.\n"
+        "A missing node that was ever part of a cluster must stay off permanently, or there will "
+        "be two primaries.\n",
         name);
-    return force || prompt_confirm("Are the missing nodes lost for good, or have they never run?");
+    return force ||
+           prompt_confirm("Are the missing nodes either permanently lost or never started?");
 }
 
 static int await_first_primary(struct ctl *ctl)
@@ -166,7 +167,7 @@ static int await_first_primary(struct ctl *ctl)
         why = member_field(cluster, "problem");
         await_tell(&await, "Waiting for the first primary: %s", why);
     } while (await_more(&await));
-    return ctl_error("the new cluster has begun, and is not serving yet: %s", why);
+    return ctl_error("the new cluster was created, but is not serving yet: %s", why);
 }
 
 static int begin_new_cluster(
@@ -176,8 +177,8 @@ static int begin_new_cluster(
 
     if (count_members(ctl) > 0) {
         return ctl_error(
-            "nothing was changed: %s belongs to a cluster already. If that has lost its majority, "
-            "run this command without --new-cluster",
+            "nothing was changed: %s already belongs to a cluster. If that cluster has lost its "
+            "majority, run this command without --new-cluster",
             name);
     }
     ctl_put_true(ctl, body, "new_cluster");
@@ -192,11 +193,12 @@ int cmd_recover(struct ctl *ctl, int argc, char **argv)
     struct era_options options = {.force = false};
     bool is_new = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG("force", 0, &options.force, "do not ask whether this is meant"),
+        OPTION_FLAG("force", 0, &options.force, "do not ask for confirmation"),
         OPTION_FLAG("discard-newer-data", 0, &options.discards, ERA_DISCARD_HELP),
         OPTION_FLAG(
             "new-cluster", 0, &is_new,
-            "this node has no Raft store: begin a cluster without the partners that it waits for"),
+            "if this node has no Raft store, start a cluster without the nodes that it is waiting "
+            "for"),
     };
     struct node *body = tree_map(&ctl->tree);
     struct node *state = NULL;
@@ -220,8 +222,9 @@ int cmd_recover(struct ctl *ctl, int argc, char **argv)
         return CTL_FAILED;
     }
     (void)printf(
-        count_members(ctl) <= 1 ? "%s is the only member now.\n"
-                                : "%s goes on. The members that it hears join it by themselves.\n",
+        count_members(ctl) <= 1
+            ? "%s is now the only member.\n"
+            : "%s continues. The members that it can reach join it automatically.\n",
         name);
     return end_pause(ctl) == CTL_OK ? make_primary(ctl, name) : CTL_FAILED;
 }

@@ -87,8 +87,8 @@ static int tell_failure(struct ctl *ctl, const char *name, const char *what)
     const char *problem = member == NULL ? "" : member_field(member, "problem");
 
     return ctl_error(
-        "member %s %s, and its daemon tries it again: %s", name, what,
-        problem[0] != '\0' ? problem : "look at its log");
+        "member %s %s, and its daemon is retrying: %s", name, what,
+        problem[0] != '\0' ? problem : "see its log");
 }
 
 static bool is_under_way(const char *state)
@@ -182,11 +182,11 @@ static int check_source(struct ctl *ctl, const struct node *member)
     struct err err;
 
     if (ctl_get_from(ctl, member, "/cluster", &cluster, &err) != STATUS_OK) {
-        return ctl_error("member %s does not tell whether it was rebuilt: %s", name, err.text);
+        return ctl_error("could not check whether member %s was rebuilt: %s", name, err.text);
     }
     now = member_find(cluster, name);
     if (now != NULL && told_has(cluster, now, FINDING_CLONE_SOURCE_DAMAGED)) {
-        return ctl_error("member %s is not rebuilt: %s", name, member_field(now, "problem"));
+        return ctl_error("member %s was not rebuilt: %s", name, member_field(now, "problem"));
     }
     return CTL_OK;
 }
@@ -206,11 +206,11 @@ static int wait_for_replica(struct ctl *ctl, const struct node *member)
         (void)printf("Reinitialize is completed on: %s\n", name);
         return CTL_OK;
     case REBUILD_LEADS:
-        return ctl_error("member %s is the leader now, and may not have been rebuilt", name);
+        return ctl_error("member %s is now the leader, and may not have been rebuilt", name);
     case REBUILD_FAILED:
-        return tell_failure(ctl, name, "is not rebuilt");
+        return tell_failure(ctl, name, "was not rebuilt");
     case REBUILD_NO_STREAM:
-        return tell_failure(ctl, name, "has its new data, but does not stream from the primary");
+        return tell_failure(ctl, name, "has its new data, but is not streaming from the primary");
     case REBUILD_INTERRUPTED:
         break;
     }
@@ -227,7 +227,7 @@ static int select_replicas(
         if (member != NULL && !member_has_role(member, "replica") &&
             !member_has_role(member, "standby-leader")) {
             return ctl_error(
-                "member \"%s\" is not a replica, so it is not reinitialized", names[i]);
+                "member \"%s\" is not a replica, so it cannot be reinitialized", names[i]);
         }
     }
     return select_members(cluster, names, count, count > 0 ? NULL : "replica", selection);
@@ -246,7 +246,7 @@ static int select_for_reinit(
     int status;
 
     if (member_find_leader(cluster) == NULL) {
-        return ctl_no_leader(cluster, "from which a replica could be rebuilt");
+        return ctl_no_leader(cluster, "to rebuild a replica from");
     }
     status = select_replicas(cluster, names, count, selection);
     if (status != CTL_OK || count > 0) {
@@ -256,7 +256,7 @@ static int select_for_reinit(
     selection->count = 0;
     if (force) {
         /* As it always was: nothing was named, and nobody is to be asked. */
-        (void)printf("No member was named, so none is reinitialized\n");
+        (void)printf("No member was specified, so none was reinitialized\n");
         return CTL_OK;
     }
     text_init(&text, question, sizeof question);
@@ -303,7 +303,9 @@ int cmd_reinit(struct ctl *ctl, int argc, char **argv)
     static const char usage[] = "reinit [OPTION]... [CLUSTER] [MEMBER...]";
     struct reinit reinit = {.force = false};
     const struct options_spec specs[] = {
-        OPTION_FLAG("force", 0, &reinit.force, "do not ask, and cancel what the member is doing"),
+        OPTION_FLAG(
+            "force", 0, &reinit.force,
+            "do not ask for confirmation, and cancel what the member is doing"),
         OPTION_FLAG("from-leader", 0, &reinit.from_leader, "copy the data from the leader"),
         OPTION_FLAG("wait", 0, &reinit.wait, "wait until the members are replicas again"),
     };

@@ -45,8 +45,8 @@ static int reload_member(struct ctl *ctl, const struct node *member)
             (void)fflush(stdout);
             (void)fprintf(
                 stderr,
-                "If the API's password is new, %s still has the old one. Run `sudo systemctl "
-                "reload " PRODUCT_NAME "` there, or send SIGHUP to its daemon.\n",
+                "If you changed the REST API password, %s still uses the old one. Run `sudo "
+                "systemctl reload " PRODUCT_NAME "` there, or send SIGHUP to its daemon.\n",
                 name);
         }
     } else if (has_failed(&answer)) {
@@ -73,7 +73,7 @@ int cmd_reload(struct ctl *ctl, int argc, char **argv)
     bool force = false;
     const struct options_spec specs[] = {
         OPTION_VALUE("role", 'r', &role, "leader|replica|any", "only members with this role"),
-        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+        OPTION_FLAG("force", 0, &force, "do not ask for confirmation"),
     };
     struct node *cluster = NULL;
     struct selection selection;

@@ -57,14 +57,15 @@ static int forget(struct ctl *ctl, const struct conf *conf, const char *scope, b
     struct err err;
 
     if (conf->scope == NULL || conf->name == NULL) {
-        return ctl_error("run this on a node of the cluster: this machine has no settings of one");
+        return ctl_error(
+            "this machine has no node settings; run this command on a node of the cluster");
     }
     if (!text_equal(scope, conf->scope)) {
-        return ctl_error("this node is of the cluster \"%s\", not of \"%s\"", conf->scope, scope);
+        return ctl_error("this node belongs to cluster \"%s\", not \"%s\"", conf->scope, scope);
     }
     if (this_node_runs(dir) || ctl_get(ctl, "/patroni", &answer, NULL, &err) == STATUS_OK) {
-        return ctl_error("the cluster still runs: first stop the daemons of all nodes. To take out "
-                         "only one node, use \"member remove NAME\"");
+        return ctl_error("the cluster is still running; stop the daemons on all nodes first. To "
+                         "remove only one node, use \"member remove NAME\"");
     }
     if (!force && ask(scope) != CTL_OK) {
         return CTL_FAILED;
@@ -75,9 +76,9 @@ static int forget(struct ctl *ctl, const struct conf *conf, const char *scope, b
         return ctl_fail(&err);
     }
     (void)printf(
-        "\"%s\" has forgotten the cluster, and PostgreSQL keeps its data.\n"
-        "Run this command on EVERY other node too, before you start a daemon. Otherwise these go "
-        "on with the old cluster, and may replace the data of this node.\n",
+        "The cluster state was removed from \"%s\". PostgreSQL's data was kept.\n"
+        "Run this command on EVERY other node too, before you start any daemon. Otherwise those "
+        "nodes continue with the old cluster, and may overwrite this node's data.\n",
         conf->name);
     return CTL_OK;
 }
@@ -89,7 +90,7 @@ int cmd_remove(struct ctl *ctl, int argc, char **argv)
     bool force = false;
     const struct options_spec specs[] = {
         OPTION_VALUE("format", 'f', &format, "FORMAT", "has no effect, because no table is shown"),
-        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+        OPTION_FLAG("force", 0, &force, "do not ask for confirmation"),
     };
     struct conf_file file;
     struct problems problems;
@@ -103,8 +104,8 @@ int cmd_remove(struct ctl *ctl, int argc, char **argv)
     if (conf_load(&file, ctl->settings.path, this_node_environment(), CONF_CHECK_CTL, &problems) !=
         STATUS_OK) {
         return ctl_error(
-            "this command needs the settings file of the node on which it runs; `" CTL_NAME
-            " check` says what is wrong with it. To take out a node, use \"member remove NAME\"");
+            "this command requires the settings file of this node; `" CTL_NAME
+            " check` shows what is wrong with it. To remove a node, use \"member remove NAME\"");
     }
     status = forget(ctl, &file.conf, call.words[0], force);
     conf_unload(&file);

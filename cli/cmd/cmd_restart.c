@@ -11,19 +11,18 @@ int cmd_restart(struct ctl *ctl, int argc, char **argv)
         OPTION_FLAG("any", 0, &restart.any, "restart only one member, chosen at random"),
         OPTION_VALUE(
             "scheduled", 0, &restart.scheduled, "TIME",
-            "do it then, for example at 2026-12-24T03:00+01:00"),
+            "restart at this time, such as 2026-12-24T03:00+01:00"),
         OPTION_VALUE(
             "pg-version", 0, &restart.version, "VERSION",
-            "only where PostgreSQL is older, for example than 16.4"),
-        OPTION_FLAG(
-            "pending", 0, &restart.pending, "only where a changed setting waits for a restart"),
+            "only members with an older PostgreSQL than this, such as 16.4"),
+        OPTION_FLAG("pending", 0, &restart.pending, "only members with a pending restart"),
         OPTION_VALUE(
             "timeout", 0, &restart.timeout, "SECONDS", "how long PostgreSQL may take to start"),
         OPTION_FLAG(
             "switchover", 0, &restart.switches_over,
-            "switch over in place of restarting the leader as it is, so that writes go on sooner"),
+            "switch over before restarting the leader, so that writes resume sooner"),
         OPTION_VALUE("defer", 0, &restart.defer.typed, "SECONDS", LONG_WORK_PURPOSE),
-        OPTION_FLAG("force", 0, &restart.force, "do not ask whether this is meant"),
+        OPTION_FLAG("force", 0, &restart.force, "do not ask for confirmation"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 

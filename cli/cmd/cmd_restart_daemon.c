@@ -58,12 +58,15 @@ static bool show_service(char output[OUTPUT_SIZE])
 static int check_service(const char *service)
 {
     if (strstr(service, RUNS) == NULL) {
-        return ctl_error("the service " PRODUCT_NAME " does not run on this machine; start it with "
-                         "`systemctl start " PRODUCT_NAME "`");
+        return ctl_error(
+            "the " PRODUCT_NAME
+            " service is not running on this machine; start it with `systemctl start " PRODUCT_NAME
+            "`");
     }
     if (strstr(service, RESTARTS) == NULL || strstr(service, KEEPS_REST) == NULL) {
-        return ctl_error("PostgreSQL would end with the daemon; give the service " PRODUCT_NAME
-                         " Restart=always and KillMode=process, as it was shipped");
+        return ctl_error("PostgreSQL would stop together with the daemon; set Restart=always and "
+                         "KillMode=process for the " PRODUCT_NAME
+                         " service, as in the packaged unit");
     }
     return CTL_OK;
 }
@@ -74,13 +77,13 @@ static int check_settings(const char *path)
     char output[OUTPUT_SIZE];
 
     if (path == NULL) {
-        return ctl_error("this command needs the settings file of the daemon; name it with -c");
+        return ctl_error("this command requires the daemon's settings file; specify it with -c");
     }
     if (run_program(validate, output, sizeof output) != 0) {
         (void)fputs(output, stderr);
         return ctl_error(
-            "the daemon keeps running, because a new one may not start; correct what `" PRODUCT_NAME
-            " --validate-config %s` says",
+            "the daemon was not restarted, because a new one might fail to start; fix the errors "
+            "that `" PRODUCT_NAME " --validate-config %s` reports",
             path);
     }
     return CTL_OK;
@@ -97,7 +100,7 @@ static int check_versions(struct ctl *ctl)
     struct err err;
 
     if (ctl_get(ctl, "/state", &state, NULL, &err) != STATUS_OK) {
-        (void)fprintf(stderr, "The versions of the members were not checked: %s\n", err.text);
+        (void)fprintf(stderr, "Could not check the versions of the members: %s\n", err.text);
         return CTL_OK;
     }
     if (text_starts_with(member_field(state, "version"), PRODUCT_VERSION)) {
@@ -106,11 +109,12 @@ static int check_versions(struct ctl *ctl)
     for (const struct node *at = member_first(state, "members"); at != NULL; at = at->next) {
         if (member_flag(at, "fresh") && product_is_too_old(member_field(at, "version"))) {
             return ctl_error(
-                "the old daemon keeps running, because member %s runs " PRODUCT_NAME " %s, and a "
-                "rolling upgrade to " PRODUCT_VERSION " needs " PRODUCT_PREVIOUS_VERSION
-                " or later; install " PRODUCT_PREVIOUS_VERSION
-                " on all nodes first, including this one, or stop the "
-                "service on all older nodes, and then start it there with " PRODUCT_VERSION,
+                "the daemon was not restarted, because member %s runs " PRODUCT_NAME
+                " %s, and a rolling upgrade to " PRODUCT_VERSION
+                " requires " PRODUCT_PREVIOUS_VERSION
+                " or later. Either install " PRODUCT_PREVIOUS_VERSION
+                " on all nodes first, including this one, or stop the service on all older nodes, "
+                "and then start it there with " PRODUCT_VERSION,
                 member_field(at, "name"), member_field(at, "version"));
         }
     }
@@ -167,7 +171,7 @@ static int send_signal(const char *option)
 
     if (run_program(send, output, sizeof output) != 0) {
         output[strcspn(output, "\n")] = '\0';
-        return ctl_error("could not end the daemon, which needs root: %s", output);
+        return ctl_error("could not stop the daemon (this requires root): %s", output);
     }
     return CTL_OK;
 }
@@ -196,12 +200,12 @@ static enum outcome await_daemon(const char *before, uint64_t answer_ms)
 static int replace(const char *before)
 {
     enum outcome outcome = NO_ANSWER;
-    const char *why = "the running daemon does not answer";
+    const char *why = "the running daemon is not responding";
 
     if (strstr(before, OFFERS) == NULL) {
         why = "the running daemon cannot replace itself";
     } else if (!unit_is_as_noted()) {
-        why = "only a new process gets all that the unit sets now";
+        why = "the unit's new settings require a new process";
     } else if (send_signal("--signal=USR2") == CTL_OK) {
         outcome = await_daemon(before, ANSWER_MS);
     } else {
@@ -219,13 +223,14 @@ static int replace(const char *before)
         outcome = await_daemon(before, PATIENCE_MS);
     }
     if (outcome == REFUSED) {
-        return ctl_error("the daemon keeps running, because the installed program would not start; "
-                         "`journalctl -u " PRODUCT_NAME "` says why");
+        return ctl_error("the old daemon keeps running, because the installed program would not "
+                         "start; `journalctl -u " PRODUCT_NAME "` shows why");
     }
     if (outcome != REPLACED) {
-        return ctl_error("no new daemon runs yet; `journalctl -u " PRODUCT_NAME "` says why");
+        return ctl_error("the new daemon is not running yet; `journalctl -u " PRODUCT_NAME
+                         "` shows why");
     }
-    (void)printf("A new daemon runs on this node.\n");
+    (void)printf("A new daemon is running on this node.\n");
     return CTL_OK;
 }
 
@@ -234,8 +239,7 @@ int cmd_restart_daemon(struct ctl *ctl, int argc, char **argv)
     char service[OUTPUT_SIZE];
     bool only_notes = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG(
-            "note-unit", 0, &only_notes, "replace nothing; systemd runs this at each start"),
+        OPTION_FLAG("note-unit", 0, &only_notes, "do not restart; systemd runs this at each start"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
@@ -246,8 +250,8 @@ int cmd_restart_daemon(struct ctl *ctl, int argc, char **argv)
         return note_unit();
     }
     if (!show_service(service)) {
-        return ctl_error("this command needs systemd; without it, kill the daemon alone with "
-                         "SIGKILL, and start it again at once");
+        return ctl_error("this command requires systemd; without it, send SIGKILL to the daemon "
+                         "process only, and start it again immediately");
     }
     if (check_service(service) != CTL_OK || check_settings(ctl->settings.path) != CTL_OK ||
         check_versions(ctl) != CTL_OK) {

@@ -9,9 +9,10 @@ int cmd_resume(struct ctl *ctl, int argc, char **argv)
     bool wait = false;
     bool force = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG("wait", 0, &wait, "wait until all members have followed"),
+        OPTION_FLAG("wait", 0, &wait, "wait until all members have resumed"),
         OPTION_FLAG(
-            "force", 0, &force, "even during a restore or upgrade, or after a manual promotion"),
+            "force", 0, &force,
+            "resume even during a restore or upgrade, or after a manual promotion"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct node *cluster = NULL;
@@ -27,10 +28,10 @@ int cmd_resume(struct ctl *ctl, int argc, char **argv)
         return ctl_fail(&err);
     }
     if (!force && told_anywhere(cluster, FINDING_PROMOTED_BY_HAND)) {
-        return ctl_error(
-            "a replica was promoted by hand, and resuming would discard what was written there. "
-            "`" CTL_NAME " list` shows which one. Copy its data directory, and then run `" CTL_NAME
-            " resume --force`");
+        return ctl_error("a replica was promoted manually, and resuming would discard what was "
+                         "written there. `" CTL_NAME
+                         " list` shows which one. Copy its data directory, and then run `" CTL_NAME
+                         " resume --force`");
     }
     return pause_change(ctl, call.words[0], false, wait);
 }

@@ -23,7 +23,7 @@
 #include "conf/tree_yaml.h"
 #include "pgfiles/position.h"
 
-#define QUESTION "Load the file all the same?"
+#define QUESTION "Load the file anyway?"
 
 /* The first half of an id is that of the first cluster. It stays when one node goes on alone. */
 #define ORIGIN_DIGITS 8
@@ -105,9 +105,9 @@ static int dump(struct ctl *ctl)
     }
     text_add(
         &ctl->text,
-        "# What the cluster has decided, made by `" CTL_NAME " state dump`. Keep it with your "
-        "backups.\n# `" CTL_NAME " state load` puts `config` into a cluster that was begun anew. "
-        "The rest is for people.\n");
+        "# Cluster state, written by `" CTL_NAME " state dump`. Keep it with your backups.\n"
+        "# `" CTL_NAME
+        " state load` applies `config` to a rebuilt cluster. The rest is for reference.\n");
     return tree_yaml_print(root, &ctl->text, &err) == STATUS_OK ? ctl_print(ctl) : ctl_fail(&err);
 }
 
@@ -130,7 +130,8 @@ static int read_dump(struct ctl *ctl, const char *path, struct node **root)
     if (tree_get(*root, "cluster_id") == NULL || tree_get(*root, "config") == NULL ||
         tree_get(*root, "config")->kind != NODE_MAP) {
         return ctl_error(
-            "%s: this is no file of `" CTL_NAME " state dump`, which has `cluster_id` and `config`",
+            "%s is not a file from `" CTL_NAME
+            " state dump`: it must contain `cluster_id` and `config`",
             path);
     }
     return CTL_OK;
@@ -144,23 +145,23 @@ static int refuse(const struct node *file, const struct node *cluster, const str
 
     if (!text_equal(member_field(file, "scope"), scope)) {
         return ctl_error(
-            "the file is of the cluster \"%s\", and this one is \"%s\"",
+            "the file is from cluster \"%s\", but this cluster is \"%s\"",
             member_field(file, "scope"), scope);
     }
     if (member_find_leader(cluster) == NULL) {
-        return ctl_no_leader(cluster, "that could take the configuration");
+        return ctl_no_leader(cluster, "to accept the configuration");
     }
     if (id == NULL) {
-        return ctl_error("the node does not tell the id of its cluster");
+        return ctl_error("the node did not report its cluster ID");
     }
     if (strncmp(member_field(file, "cluster_id"), id, ORIGIN_DIGITS) == 0) {
-        return ctl_error(
-            "`state load` is for a cluster that was rebuilt. This is still the one that the file "
-            "comes from, and it has lost nothing. To change its configuration, use edit-config");
+        return ctl_error("`state load` is for a cluster that was rebuilt. This is still the "
+                         "cluster that the file came from, and its state is intact. To change its "
+                         "configuration, use edit-config");
     }
     if (member_number(state, "config_version") > 1) {
-        return ctl_error("this cluster is in use: its configuration was changed since it began. "
-                         "Compare it with that of the file, and use edit-config");
+        return ctl_error("this cluster is in use: its configuration has changed since it was "
+                         "created. Compare it with the file, and use edit-config");
     }
     return CTL_OK;
 }
@@ -182,15 +183,15 @@ static bool are_data_right(
 
     if (!text_equal(
             member_field(file, "system_identifier"), member_field(cluster, "system_identifier"))) {
-        (void)printf(
-            "The data are not those of the file: another initdb has made them. This is right "
-            "after a major upgrade, or if you have loaded them from a dump.\n");
+        (void)printf("The database is not the one that the file describes: it comes from a "
+                     "different initdb. This is expected after a major upgrade, or if you loaded "
+                     "the data from a dump.\n");
         return false;
     }
     if (read_lsn(is) < read_lsn(was)) {
         (void)printf(
-            "The data end before those of the file: at %s, and the primary \"%s\" was at %s then. "
-            "If you did not restore a backup on purpose, another node may have newer data.\n",
+            "The data is older than the file: it ends at %s, but the primary \"%s\" had reached "
+            "%s. Unless you restored a backup on purpose, another node may have newer data.\n",
             member_field(is, "lsn"), member_field(file, "primary"), member_field(was, "lsn"));
         return false;
     }
@@ -235,8 +236,9 @@ static int keep_own_archive(struct ctl *ctl, struct node *wanted)
     ours = node_text(tree_get(config, keys[0]));
     if (ours == NULL && theirs != NULL) {
         (void)printf(
-            "Warning: this cluster will archive into the stanza %s. If the cluster of the file "
-            "runs on, first give auto_backup in the file another stanza.\n",
+            "Warning: this cluster will archive to the stanza %s. If the cluster that the file "
+            "came from is still running, first set a different stanza for auto_backup in the "
+            "file.\n",
             theirs);
     }
     if (ours == NULL || (theirs != NULL && text_equal(ours, theirs) &&
@@ -296,7 +298,7 @@ int cmd_state(struct ctl *ctl, int argc, char **argv)
     static const char usage[] = "state dump | state load [OPTION]... FILE";
     bool force = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+        OPTION_FLAG("force", 0, &force, "do not ask for confirmation"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 

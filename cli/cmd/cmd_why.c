@@ -23,12 +23,12 @@ static int show_one(struct ctl *ctl, const struct node *events, uint64_t epoch, 
 
     if (event == NULL && epoch != 0) {
         return ctl_error(
-            "no change to epoch %" PRIu64 " is known; `" CTL_NAME
-            " why --all` shows those that are",
+            "no change to epoch %" PRIu64 " is recorded; `" CTL_NAME
+            " why --all` lists the recorded ones",
             epoch);
     }
     if (event == NULL) {
-        return ctl_error("the cluster has not had a primary yet; `" CTL_NAME " list` says why");
+        return ctl_error("the cluster has not had a primary yet; `" CTL_NAME " list` shows why");
     }
     if (form != ROWS_PRETTY) {
         return show_data(ctl, tree_copy(&ctl->tree, event), form);
@@ -53,8 +53,8 @@ int cmd_why(struct ctl *ctl, int argc, char **argv)
     const char *format = "pretty";
     bool all = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG("all", 'a', &all, "every event that is kept, one in a line"),
-        OPTION_VALUE("format", 'f', &format, "pretty|json|yaml", "the form of the output"),
+        OPTION_FLAG("all", 'a', &all, "list all recorded events, one per line"),
+        OPTION_VALUE("format", 'f', &format, "pretty|json|yaml", "output format"),
     };
     struct node *cluster = NULL;
     struct node *root = NULL;
@@ -71,7 +71,7 @@ int cmd_why(struct ctl *ctl, int argc, char **argv)
     errno = 0;
     epoch = has_epoch ? strtoull(call.words[call.count - 1], NULL, 10) : 0;
     if (has_epoch && (epoch == 0 || errno != 0)) {
-        return ctl_error("there is no epoch %s: they count from 1", call.words[call.count - 1]);
+        return ctl_error("there is no epoch %s: epochs start at 1", call.words[call.count - 1]);
     }
     if (ctl_cluster(ctl, names == 1 ? call.words[0] : NULL, &cluster, &err) != STATUS_OK ||
         events_get(ctl, &root, &err) != STATUS_OK) {

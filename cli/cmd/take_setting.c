@@ -39,13 +39,14 @@ static int parse(struct take *take, const char *word)
     const char *member;
 
     if (colon == NULL || colon[1] == '\0' || !text_copy(take->name, sizeof take->name, &colon[1])) {
-        return ctl_error("--take \"%s\": write MEMBER:PARAMETER or MEMBER:" HBA, word);
+        return ctl_error("--take \"%s\": specify MEMBER:PARAMETER or MEMBER:" HBA, word);
     }
     for (char *at = take->name; *at != '\0'; at++) {
         *at = (char)tolower((unsigned char)*at);
     }
     if (take->name[strspn(take->name, ALTERED_NAME_BYTES)] != '\0') {
-        return ctl_error("--take \"%s\": a name has only letters, digits, _ and dots", word);
+        return ctl_error(
+            "--take \"%s\": a name may contain only letters, digits, _ and dots", word);
     }
     member = tree_text_n(&take->ctl->tree, word, (size_t)(colon - word));
     if (member == NULL) {
@@ -72,7 +73,8 @@ static enum status trust(
         !text_equal(member_field(known, "host"), member_field(member, "host")) ||
         !text_equal(member_field(known, "port"), member_field(member, "port"))) {
         return ERR(
-            err, REFUSED, "this node does not know the server of %s; run --take there",
+            err, REFUSED,
+            "this node does not know the PostgreSQL address of %s; run --take on that node",
             member_field(member, "name"));
     }
     return STATUS_OK;
@@ -101,8 +103,8 @@ static int ask(struct ctl *ctl, const struct node *member, const char *sql, cons
     login.database = node.postgresql.database;
     if (server_query(&login, sql, &query, &err) != STATUS_OK) {
         status = ctl_error(
-            "PostgreSQL of %s: %s; correct that, and run this again", member_field(member, "name"),
-            err.text);
+            "PostgreSQL on %s: %s; fix that, and run this command again",
+            member_field(member, "name"), err.text);
     } else if (query_row_count(query) > 0 && query_value(query, 0, 0) != NULL) {
         *value = tree_text(&ctl->tree, query_value(query, 0, 0));
     }
@@ -114,7 +116,7 @@ static int ask(struct ctl *ctl, const struct node *member, const char *sql, cons
 static int put(struct ctl *ctl, struct node *config, const char *path, struct node *value)
 {
     if (value == NULL || !edit_set(&ctl->tree, config, path, value) || tree_full(&ctl->tree)) {
-        return ctl_error("%s cannot be put into the configuration", path);
+        return ctl_error("%s cannot be added to the configuration", path);
     }
     return CTL_OK;
 }
@@ -158,7 +160,7 @@ static int add_rule(
             number += *at == '\n';
         }
         return ctl_error(
-            "pg_hba.conf of %s, line %u: this rule is not valid UTF-8; save it in that encoding",
+            "pg_hba.conf on %s, line %u: this rule is not valid UTF-8; save the file as UTF-8",
             member_field(take->source, "name"), number);
     }
     line = tree_text_n(tree, span.text, span.length);
@@ -185,8 +187,8 @@ static int read_rules(const struct take *take, struct node *config)
 
     if (!told_has(take->cluster, take->source, FINDING_HBA_EDITED)) {
         return ctl_error(
-            "%s reports no edit of the cluster's pg_hba.conf; `" CTL_NAME
-            " check` shows hba_edited a few seconds after one. If it shows hba_edit_set_aside, "
+            "%s reports no manual edit of pg_hba.conf; `" CTL_NAME
+            " check` shows hba_edited a few seconds after an edit. If it shows hba_edit_set_aside, "
             "resolve that first",
             name);
     }
@@ -194,7 +196,7 @@ static int read_rules(const struct take *take, struct node *config)
         return CTL_FAILED;
     }
     if (text != NULL) {
-        return ctl_error("pg_hba.conf of %s, %s; correct this line first", name, text);
+        return ctl_error("pg_hba.conf on %s, %s; correct this line first", name, text);
     }
     if (ask(take->ctl, take->source, file_query, &text) != CTL_OK) {
         return CTL_FAILED;
@@ -209,7 +211,7 @@ static int read_rules(const struct take *take, struct node *config)
         }
     }
     if (rules != NULL && rules->count == 0) {
-        return ctl_error("pg_hba.conf of %s has no rules, and would let nobody in", name);
+        return ctl_error("pg_hba.conf on %s has no rules, and would reject all clients", name);
     }
     return put(take->ctl, config, "postgresql." HBA, rules);
 }
@@ -286,7 +288,7 @@ static int read_parameter(const struct take *take, struct node *config)
     }
     if (value == NULL) {
         return ctl_error(
-            "%s does not report that ALTER SYSTEM has set %s; give the value with -p %s=VALUE",
+            "%s does not report that ALTER SYSTEM set %s; specify the value with -p %s=VALUE",
             member_field(take->source, "name"), take->name, take->name);
     }
     for (const struct node *at = member_first(take->cluster, "members"); at != NULL;
@@ -318,8 +320,8 @@ static int await_value(const struct take *take, const struct node *member, const
         await_tell(&await, "Waiting until %s has the new %s", name, take->name);
     } while (await_more(&await));
     return ctl_error(
-        "%s has not taken the cluster's %s, so ALTER SYSTEM stays there; see whether its own "
-        "settings file sets it, or `" CTL_NAME " list` names a cause",
+        "%s has not applied the cluster's %s, so its ALTER SYSTEM value was kept; check whether "
+        "its own settings file sets the parameter, or whether `" CTL_NAME " list` shows a cause",
         name, take->name);
 }
 
@@ -334,7 +336,9 @@ static int reset(const struct take *take, const struct node *member, const char 
         ask(take->ctl, member, "SELECT pg_reload_conf()", &unused) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf("%s now has %s from the cluster\n", member_field(member, "name"), take->name);
+    (void)printf(
+        "%s now gets %s from the cluster configuration\n", member_field(member, "name"),
+        take->name);
     return CTL_OK;
 }
 
@@ -377,7 +381,7 @@ int take_read(
             return CTL_FAILED;
         }
         if (is_repeated(words, i)) {
-            return ctl_error("--take names %s twice; choose one member", take.name);
+            return ctl_error("--take specifies %s twice; choose one member", take.name);
         }
         status =
             text_equal(take.name, HBA) ? read_rules(&take, config) : read_parameter(&take, config);

@@ -42,8 +42,8 @@ static enum status write_moved(
     text_init(&out, moved, COPY_BYTES);
     moves_apply(&carry->moves, text, &out);
     status = text_overflowed(&out) ? ERR(err, FULL,
-                                         "the copy \"%s\" would be larger than %zu MB with the new "
-                                         "paths in it: shorten the original",
+                                         "the copy \"%s\" would exceed %zu MB after its paths are "
+                                         "updated; shorten the original",
                                          to, COPY_BYTES >> 20)
                                    : file_replace(to, moved, out.length, mode, err);
     free(moved);
@@ -110,12 +110,12 @@ static enum status copy_entry(
     }
     switch (entry->fts_info) {
     case FTS_D:
-        return entry->fts_statp->st_dev == volume ? dirs_make(to, entry->fts_path, err)
-                                                  : ERR(err, INVALID,
-                                                        "a volume is mounted at \"%s\", and cannot "
-                                                        "come along: mount it elsewhere, "
-                                                        "and put a symbolic link in its place",
-                                                        entry->fts_path);
+        return entry->fts_statp->st_dev == volume
+                   ? dirs_make(to, entry->fts_path, err)
+                   : ERR(err, INVALID,
+                         "a volume is mounted at \"%s\", and cannot be moved; mount it elsewhere, "
+                         "and put a symbolic link in its place",
+                         entry->fts_path);
     case FTS_F:
         return copy_file(carry, entry, to, err);
     case FTS_SL:

@@ -119,7 +119,7 @@ enum status cluster_check_heard(struct ctl *ctl, bool with_witnesses, struct err
         if ((with_witnesses || !member_flag(at, "witness")) &&
             member_field(at, "version")[0] == '\0') {
             return ERR(
-                err, REFUSED, "%s does not answer; start it, or remove it from the cluster",
+                err, REFUSED, "%s is not responding; start it, or remove it from the cluster",
                 member_field(at, "name"));
         }
     }
@@ -188,9 +188,9 @@ enum status cluster_check_free(
     }
     return ERR(
         err, REFUSED,
-        "`%s` on %s has paused the cluster, and has not finished. To go on, run the same command "
-        "there again. To go back, run %s: sudo " CTL_NAME " %s. If that node is lost, use "
-        "`failover`. `resume --force` ends the pause in any case",
+        "`%s` on %s paused the cluster, and has not finished. To continue, run the same command "
+        "there again. To roll back, run %s: sudo " CTL_NAME
+        " %s. If that node is lost, use `failover`. `resume --force` ends the pause regardless",
         kind, member_field(note, "node"), text_equal(kind, "upgrade") ? "on every node" : "there",
         member_field(note, "back"));
 }

@@ -28,7 +28,7 @@
 #define SIGNAL_MS     10000
 #define POLL_MS       250
 #define VARIABLES_MAX 4096
-#define SEE_LOG       "; its log says why: journalctl -u " PRODUCT_NAME
+#define SEE_LOG       "; see its log: journalctl -u " PRODUCT_NAME
 
 /* --- The process --- */
 
@@ -115,7 +115,8 @@ static enum status read_environment(struct own_daemon *daemon, struct err *err)
     }
     for (size_t at = 0; at < length; at += strlen(&bytes[at]) + 1) {
         if (count == VARIABLES_MAX) {
-            return ERR(err, FULL, "the daemon has more than %d variables", VARIABLES_MAX);
+            return ERR(
+                err, FULL, "the daemon has more than %d environment variables", VARIABLES_MAX);
         }
         variables[count++] = &bytes[at];
     }
@@ -141,7 +142,7 @@ static enum status lock_settings(const char *path, struct err *err)
         (void)close(fd);
         return ERR(
             err, REFUSED,
-            "another command is changing the settings in \"%s\"; wait for it, or end it", dir);
+            "another command is changing the settings in \"%s\"; wait for it, or stop it", dir);
     }
     return STATUS_OK;
 }
@@ -158,8 +159,8 @@ enum status own_daemon_find(struct ctl *ctl, struct own_daemon *daemon, struct e
     if (daemon->path == NULL || daemon->store_dir == NULL) {
         return ERR(
             err, INVALID,
-            "this command needs the settings file of a node, with its raft.data_dir; run it on a "
-            "node with sudo, or name the file with -c");
+            "this command requires a node's settings file, including raft.data_dir; run it on a "
+            "node with sudo, or specify the file with -c");
     }
     if (lock_settings(daemon->path, err) != STATUS_OK) {
         return err->status;
@@ -168,8 +169,8 @@ enum status own_daemon_find(struct ctl *ctl, struct own_daemon *daemon, struct e
     if (daemon->pid == 0 && this_node_runs(daemon->store_dir)) {
         return ERR(
             err, REFUSED,
-            "a daemon uses \"%s\", and this user cannot see its process; use sudo. In a container, "
-            "change its variables instead",
+            "a daemon is using \"%s\", but this user cannot see its process; use sudo. In a "
+            "container, change its environment variables instead",
             daemon->store_dir);
     }
     if (daemon->pid != 0 && read_environment(daemon, err) != STATUS_OK) {
@@ -194,8 +195,8 @@ enum status own_daemon_check_variables(
             text_equal(key, DIRS_PATH("%s" ENV_FILE_KEY, path))) {
             return ERR(
                 err, REFUSED,
-                "%s comes from the daemon's variable %s, which wins over the settings file; change "
-                "or remove that variable",
+                "%s comes from the daemon's environment variable %s, which overrides the settings "
+                "file; change or remove that variable",
                 path, variable.name);
         }
     }
@@ -228,7 +229,7 @@ enum outcome {
 
 static enum outcome need_new_daemon(struct err *err)
 {
-    (void)ERR(err, REFUSED, "the daemon has not replaced itself" SEE_LOG);
+    (void)ERR(err, REFUSED, "the daemon did not restart" SEE_LOG);
     return OUTCOME_WAITS;
 }
 
@@ -248,8 +249,8 @@ static enum outcome judge_without_verdict(const struct own_daemon *daemon, struc
         return need_new_daemon(err);
     }
     (void)printf("Warning: " WORDS_RELOAD_NO_VERDICT
-                 " The log of the daemon has more, and `" CTL_NAME
-                 " list` shows a refusal that comes late.\n");
+                 " See the daemon's log for details. If they are rejected later, `" CTL_NAME
+                 " list` shows it.\n");
     return OUTCOME_TAKEN;
 }
 
@@ -259,12 +260,12 @@ static enum outcome judge(
     const char *words = ctl_answer_text(answer);
 
     if (answer->code != 202) {
-        (void)ERR(err, REFUSED, "the daemon does not reload: %ld, %s", answer->code, words);
+        (void)ERR(err, REFUSED, "the daemon did not reload: %ld, %s", answer->code, words);
         return OUTCOME_UNHEARD;
     }
     if (ctl_answer_code(answer) == ANSWER_RELOAD_FAILED) {
         (void)fprintf(stderr, "%s\n", words);
-        (void)ERR(err, REFUSED, "the daemon refuses the settings");
+        (void)ERR(err, REFUSED, "the daemon rejected the settings");
         return OUTCOME_REFUSED;
     }
     if (strstr(words, WORDS_RELOAD_WAITS) != NULL) {
@@ -332,7 +333,7 @@ static enum status send_signal(struct own_daemon *daemon, int number, struct err
             return STATUS_OK;
         }
     } while (await_more(&await));
-    return ERR(err, IO, "no daemon runs here that could take the settings" SEE_LOG);
+    return ERR(err, IO, "no daemon is running on this machine to apply the settings" SEE_LOG);
 }
 
 /* 0 if it does not answer. */
@@ -361,7 +362,7 @@ static enum status replace(struct own_daemon *daemon, uint64_t peers, struct err
             return err->status;
         }
         if (read_status(daemon->pid, "\nVmSize:", 10) == 0) {
-            return ERR(err, IO, "the new daemon has ended" SEE_LOG);
+            return ERR(err, IO, "the new daemon exited" SEE_LOG);
         }
         outcome = reload(daemon, err);
     }
@@ -370,7 +371,7 @@ static enum status replace(struct own_daemon *daemon, uint64_t peers, struct err
             return ERR(err, TIMEOUT, "the new daemon reaches fewer nodes than the old one" SEE_LOG);
         }
     }
-    (void)printf("A new daemon runs on this node.\n");
+    (void)printf("A new daemon is running on this node.\n");
     return STATUS_OK;
 }
 
@@ -406,8 +407,8 @@ static enum status apply(struct own_daemon *daemon, bool replaces_unheard, struc
     }
     if (outcome == OUTCOME_UNHEARD) {
         err_add_context(
-            err, "the daemon's answer is missing (if its API has a new address or certificate, run "
-                 "`" CTL_NAME " restart-daemon`)");
+            err, "no response from the daemon (if its REST API has a new address or certificate, "
+                 "run `" CTL_NAME " restart-daemon`)");
     }
     return outcome == OUTCOME_TAKEN ? STATUS_OK : err->status;
 }

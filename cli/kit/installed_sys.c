@@ -84,7 +84,8 @@ enum status installed_check_complete(const char *dir, struct err *err)
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (!programs_are_in(dir, names[i])) {
             return ERR(
-                err, NOT_FOUND, "\"%s\" lacks the program %s, which the daemon needs; install it%s",
+                err, NOT_FOUND,
+                "\"%s\" does not contain the program %s, which the daemon requires; install it%s",
                 dir, names[i], bytes);
         }
     }

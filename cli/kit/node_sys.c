@@ -34,14 +34,14 @@ enum status this_node_load(const char *path, struct this_node *node, struct err 
     if (conf_load(&node->file, path, this_node_environment(), CONF_CHECK_CTL, &problems) !=
             STATUS_OK &&
         path != NULL) {
-        return ERR(err, INVALID, "\"%s\" cannot be read; `" CTL_NAME " check` says why", path);
+        return ERR(err, INVALID, "\"%s\" cannot be read; `" CTL_NAME " check` shows why", path);
     }
     if (node->file.memory == NULL || conf->name == NULL ||
         (conf->postgresql.data_dir == NULL && !conf->witness)) {
         return ERR(
             err, INVALID,
-            "run this on a node of the cluster, with sudo: this machine has no settings of one "
-            "that can be read");
+            "this machine has no readable node settings; run this command on a node of the "
+            "cluster, with sudo");
     }
     node->postgresql = conf->postgresql;
     conf_tls_imply(conf, false, &node->file.tree, &node->postgresql);

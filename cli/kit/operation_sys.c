@@ -145,7 +145,7 @@ static enum status read_journal(
         err_add_context(
             err,
             "nothing was done, because the progress file \"%s\" of an earlier run cannot be read "
-            "(if you remove it, the command begins anew)",
+            "(if you remove it, the command starts over)",
             path);
     }
     (void)close(fd);
@@ -174,7 +174,8 @@ enum status operation_recall(struct operation *operation, struct err *err)
     operation->version = (uint32_t)strtoul(member_field(journal, "version"), NULL, 10);
     if (operation->version > JOURNAL_VERSION) {
         return ERR(
-            err, REFUSED, "a newer release has written \"%s\"; install that one to go on or back",
+            err, REFUSED,
+            "\"%s\" was written by a newer release; install that release to continue or roll back",
             operation->journal);
     }
     for (const struct operation_field *at = operation->kind->fields; at != NULL && at->key != NULL;
@@ -190,8 +191,8 @@ enum status operation_recall(struct operation *operation, struct err *err)
     }
     return ERR(
         err, CORRUPT,
-        "\"%s\" is damaged: it names no step of this command. If you remove it, the command begins "
-        "anew",
+        "\"%s\" is damaged: it does not contain a step of this command. If you remove it, the "
+        "command starts over",
         operation->journal);
 }
 
@@ -304,8 +305,8 @@ static int work_on(void *argument)
         return end_work(operation, walk_on(operation, OPERATION_FINAL));
     }
     return work_back(operation) == CTL_OK
-               ? ctl_error("the earlier run was being called off, and that is done now. To begin "
-                           "anew, run the same command again")
+               ? ctl_error("the earlier run was being rolled back, and the rollback is now "
+                           "complete. To start over, run the same command again")
                : CTL_FAILED;
 }
 
@@ -327,7 +328,7 @@ static void tell_step(void *argument)
         tree_child(journal, "at") != NULL) {
         (void)fprintf(
             stderr, "The step \"%s\" is still %s\n", member_field(journal, "at"),
-            member_flag(journal, "undoing") ? "being undone" : "under way");
+            member_flag(journal, "undoing") ? "being undone" : "in progress");
     }
 }
 
@@ -374,8 +375,8 @@ int operation_begin(struct operation *operation)
     if (operation_is_running(operation)) {
         (void)ERR(
             &err, REFUSED,
-            "another run of this command is at work on this node, so this one does nothing. Its "
-            "output is in %s",
+            "this command is already running on this node, so nothing was done. The output of that "
+            "run is in %s",
             operation->log);
     } else if (operation_save(operation, &err) == STATUS_OK) {
         return run_worker(operation, work_on);

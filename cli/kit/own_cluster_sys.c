@@ -21,8 +21,7 @@ enum status own_cluster_ask(
     value_print_address(&conf->restapi.connect_address, address);
     if (conf->witness || conf->raft.data_dir == NULL || !this_node_runs(conf->raft.data_dir) ||
         !nodes_base(address, conf->restapi.certfile != NULL ? "https" : "http", "8008", base)) {
-        return ERR(
-            err, REFUSED, "run %s on a node that has PostgreSQL, and whose daemon runs", what);
+        return ERR(err, REFUSED, "run %s on a node that has PostgreSQL and a running daemon", what);
     }
     if (ctl_get_at(ctl, base, "/cluster", cluster, NULL, err) != STATUS_OK ||
         ctl_get_at(ctl, base, "/config", &config, NULL, err) != STATUS_OK) {

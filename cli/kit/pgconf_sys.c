@@ -125,7 +125,7 @@ enum status pgconf_read(struct pgconf *conf, const char *path, struct err *err)
         return err->status;
     }
     if (tree_full(conf->tree)) {
-        return ERR(err, FULL, "there is no memory for the parameters of \"%s\"", path);
+        return ERR(err, FULL, "out of memory while reading the parameters of \"%s\"", path);
     }
     return STATUS_OK;
 }

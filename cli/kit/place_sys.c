@@ -43,7 +43,7 @@ enum status place_find_user(struct place_user *user, struct err *err)
             "this machine has no user \"" LAYOUT_USER "\"; install PostgreSQL first");
     }
     if (geteuid() != 0 && geteuid() != found->pw_uid) {
-        return ERR(err, INVALID, "only root can do this; begin the command with sudo");
+        return ERR(err, INVALID, "this command requires root; run it with sudo");
     }
     *user = (struct place_user){.uid = found->pw_uid, .gid = found->pw_gid};
     text_copy_cut(user->home, sizeof user->home, found->pw_dir);
@@ -62,7 +62,8 @@ enum status place_read_address(const char *text, char *address, size_t size, str
     }
     return ERR(
         err, INVALID,
-        "\"%s\" is no IP address that other machines can reach; give one such as 10.0.0.1", text);
+        "\"%s\" is not an IP address that other machines can reach; specify one such as 10.0.0.1",
+        text);
 }
 
 /* Debian gives the name of a machine the address 127.0.1.1, beside its true one. */
@@ -236,10 +237,12 @@ static enum status make_dir(const char *path, const struct place_user *user, str
     if (mkdir(path, 0700) != 0) {
         return errno == EEXIST
                    ? STATUS_OK
-                   : ERR(err, IO, "could not make directory \"%s\": %s", path, strerror(errno));
+                   : ERR(err, IO, "could not create directory \"%s\": %s", path, strerror(errno));
     }
     if (lchown(path, user->uid, user->gid) != 0) {
-        return ERR(err, IO, "could not give \"%s\" to " LAYOUT_USER ": %s", path, strerror(errno));
+        return ERR(
+            err, IO, "could not change the owner of \"%s\" to " LAYOUT_USER ": %s", path,
+            strerror(errno));
     }
     return STATUS_OK;
 }
@@ -270,7 +273,8 @@ enum status place_take_if_empty(const char *dir, const struct place_user *user, 
     }
     return chmod(dir, 0700) == 0 && lchown(dir, user->uid, user->gid) == 0
                ? STATUS_OK
-               : ERR(err, IO, "could not give \"%s\" to " LAYOUT_USER ": %s", dir, strerror(errno));
+               : ERR(err, IO, "could not change the owner of \"%s\" to " LAYOUT_USER ": %s", dir,
+                     strerror(errno));
 }
 
 /* `usermod -u` changes the owner of the home, and of nothing else. */
@@ -281,13 +285,13 @@ static enum status refuse_closed_dir(const char *dir, struct err *err)
     if (stat(dir, &info) == 0 && getpwuid(info.st_uid) == NULL) {
         return ERR(
             err, REFUSED,
-            "the user \"%s\" may not write to \"%s\": it belongs to uid %u, which no user has. If "
-            "that was the uid of \"%s\", run: sudo chown -R %s %s",
+            "the user \"%s\" cannot write to \"%s\": it is owned by uid %u, which does not exist. "
+            "If that was the uid of \"%s\", run: sudo chown -R %s %s",
             LAYOUT_USER, dir, (unsigned)info.st_uid, LAYOUT_USER, LAYOUT_USER, dir);
     }
     return ERR(
         err, REFUSED,
-        "the user \"%s\" may not write to \"%s\"; give it a directory of its own there, such as "
+        "the user \"%s\" cannot write to \"%s\"; use a subdirectory that this user owns, such as "
         "%s/%s/data",
         LAYOUT_USER, dir, text_equal(dir, "/") ? "" : dir, LAYOUT_USER);
 }
@@ -298,7 +302,7 @@ enum status place_make_dirs(const char *path, const struct place_user *user, str
     enum status status = STATUS_OK;
 
     if (!text_copy(dir, sizeof dir, path) || dir[0] != '/') {
-        return ERR(err, INVALID, "\"%s\" is no path that begins with /", path);
+        return ERR(err, INVALID, "\"%s\" is not an absolute path", path);
     }
     for (char *slash = strchr(dir + 1, '/'); slash != NULL && status == STATUS_OK;
          slash = strchr(slash + 1, '/')) {
@@ -320,15 +324,15 @@ enum status place_check_private(const char *path, struct err *err)
     if (lstat(path, &info) != 0 || !S_ISREG(info.st_mode)) {
         return ERR(
             err, INVALID,
-            "\"%s\" is no regular file to which this command could add the section tls; name one "
-            "with -c, or set the keys yourself, as docs/tls.md shows",
+            "\"%s\" is not a regular file, so this command cannot add the tls section to it; "
+            "specify a file with -c, or set the keys yourself, as docs/tls.md shows",
             path);
     }
     return (info.st_mode & S_IROTH) == 0
                ? STATUS_OK
                : ERR(err, REFUSED,
-                     "every user of this machine can read \"%s\", which would get the key of the "
-                     "authority; use chmod o-rwx, and run this command again",
+                     "\"%s\" is world-readable, and the CA's key would be written to it; use chmod "
+                     "o-rwx, and run this command again",
                      path);
 }
 
@@ -363,8 +367,8 @@ static enum status compare(const char *path, const char *text, struct err *err)
     free(found);
     return is_same ? STATUS_OK
                    : ERR(err, REFUSED,
-                         "\"%s\" exists already and was not changed. If this machine is to begin "
-                         "anew, run: sudo " CTL_NAME " setup --undo",
+                         "\"%s\" already exists and was not changed. To start over on this "
+                         "machine, run: sudo " CTL_NAME " setup --undo",
                          path);
 }
 

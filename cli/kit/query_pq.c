@@ -8,7 +8,7 @@
 #include "pgctl/sql/sql_pq.h"
 
 #define CONNECT_SECONDS "5"
-#define WANTS_PASSWORD  "the server wants a password"
+#define WANTS_PASSWORD  "the server requires a password"
 
 struct query {
     PGconn *conn;
@@ -70,7 +70,7 @@ enum status query_open(const struct query_target *target, struct query **query, 
     count = login != NULL ? login_add_tls(login, settings, count) : count;
     status = query_connect(settings, count, query, err);
     if (status != STATUS_OK && query_lacks_password(*query)) {
-        return ERR(err, REFUSED, WANTS_PASSWORD ": use --password, or put it into ~/.pgpass");
+        return ERR(err, REFUSED, WANTS_PASSWORD ": use --password, or add it to ~/.pgpass");
     }
     return status;
 }

@@ -48,7 +48,7 @@ enum status run_become(const char *user, struct err *err)
         ((found != NULL ? initgroups(found->pw_name, info.st_gid) : setgroups(0, NULL)) != 0 ||
          setgid(info.st_gid) != 0 || setuid(info.st_uid) != 0 ||
          setenv("HOME", found != NULL ? found->pw_dir : "/", 1) != 0)) {
-        return ERR(err, IO, "could not become the owner of \"%s\": %s", user, strerror(errno));
+        return ERR(err, IO, "could not switch to the owner of \"%s\": %s", user, strerror(errno));
     }
     return STATUS_OK;
 }
@@ -68,7 +68,7 @@ static enum status prepare(const struct run *run, int output, int errors, struct
         return err->status;
     }
     if (run->dir != NULL && chdir(run->dir) != 0) {
-        return ERR(err, IO, "could not enter \"%s\": %s", run->dir, strerror(errno));
+        return ERR(err, IO, "could not change to directory \"%s\": %s", run->dir, strerror(errno));
     }
     /* If the command is killed, pg_upgrade must not go on behind the back of the next one. A change
      * of the user would undo this setting. */
@@ -195,8 +195,7 @@ static int watch(const struct run *run, pid_t pid, struct pollfd ends[2], struct
         if (run->limit_ms != 0 && is_late(run, pid, &patience)) {
             (void)kill(pid, SIGKILL); /* One that waits for a disk does not end, so nobody waits. */
             (void)ERR(
-                err, TIMEOUT, "%s has not ended within %u s", name,
-                (unsigned)(run->limit_ms / 1000));
+                err, TIMEOUT, "%s timed out after %u s", name, (unsigned)(run->limit_ms / 1000));
             return RUN_TIMED_OUT;
         }
         if (time_since(clock_boot_ms(), ticked_ms) >= TICK_MS) {

@@ -91,7 +91,7 @@ enum status samenet_own_networks(struct tree *tree, struct node **networks, stru
     struct ifaddrs *all = NULL;
 
     if (getifaddrs(&all) != 0) {
-        return ERR(err, IO, "the networks of this machine cannot be read: %s", strerror(errno));
+        return ERR(err, IO, "could not read the networks of this machine: %s", strerror(errno));
     }
     *networks = tree_list(tree);
     for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next) {

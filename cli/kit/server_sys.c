@@ -97,7 +97,7 @@ enum status server_find_socket(const char *dir, struct postmaster *postmaster, s
     }
     return postmaster->address[0] == '\0'
                ? ERR(err, INVALID,
-                     "\"%s/postmaster.pid\" does not say where PostgreSQL listens; if it is just "
+                     "\"%s/postmaster.pid\" does not show where PostgreSQL listens; if it is still "
                      "starting, wait and try again",
                      dir)
                : ERR(err, INVALID,
@@ -143,7 +143,7 @@ static enum status run_pg_ctl(
     text_init(&text, output, sizeof output);
     return run_process(&(struct run){.argv = argv, .dir = in, .output = &text}, &why) == 0
                ? STATUS_OK
-               : ERR(err, IO, "the PostgreSQL of \"%s\" does not %s: %s", dir, argv[1],
+               : ERR(err, IO, "PostgreSQL in \"%s\" failed to %s: %s", dir, argv[1],
                      text.length > 0 ? output : why.text);
 }
 
@@ -277,8 +277,8 @@ enum status server_query(
     if (is_by_socket(login) && strstr(err->text, "\" does not exist") == NULL) {
         err_add_context(
             err,
-            "this command connects through the Unix socket; begin postgresql.pg_hba with \"local "
-            "all %s %s\", by `" CTL_NAME " edit-config`",
+            "this command connects through the Unix socket; put \"local all %s %s\" first in "
+            "postgresql.pg_hba, with `" CTL_NAME " edit-config`",
             login->user->username != NULL ? login->user->username : "postgres",
             login->user->password == NULL ? "peer" : "md5");
     }
@@ -306,7 +306,7 @@ enum sql_failure server_await(
         pollfd.events =
             (short)((wait != SQL_PQ_WAIT_WRITE ? POLLIN : 0) | (wait != SQL_PQ_WAIT_READ ? POLLOUT : 0));
         if (left_ms == 0 || poll(&pollfd, 1, (int)left_ms) == 0) {
-            (void)ERR(err, TIMEOUT, "no answer within %u ms", limit_ms);
+            (void)ERR(err, TIMEOUT, "no response within %u ms", limit_ms);
             return SQL_FAILURE_TIMEOUT;
         }
     }
@@ -328,7 +328,7 @@ enum status server_run_secret(
         return err->status;
     }
     if (sql_pq_result(pq)->failure != SQL_FAILURE_NONE) {
-        return ERR(err, REFUSED, "PostgreSQL refuses: %s", sql_pq_result(pq)->text);
+        return ERR(err, REFUSED, "PostgreSQL returned an error: %s", sql_pq_result(pq)->text);
     }
     return STATUS_OK;
 }

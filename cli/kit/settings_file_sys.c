@@ -67,7 +67,8 @@ static enum status open_file(const char *path, int *fd, struct stat *info, struc
     }
     (void)close(*fd);
     return ERR(
-        err, INVALID, "\"%s\" is no regular file that this command could change; name one with -c",
+        err, INVALID,
+        "\"%s\" is not a regular file, so this command cannot change it; specify a file with -c",
         path);
 }
 
@@ -87,7 +88,7 @@ enum status settings_file_read(
         .tree = tree,
         .text = length == info.st_size ? tree_text_n(tree, bytes, (size_t)length) : NULL};
     return file->text == NULL
-               ? ERR(err, IO, "could not read all of \"%s\", which may have 1 MB at most", path)
+               ? ERR(err, IO, "could not read all of \"%s\"; the size limit is 1 MB", path)
                : tree_yaml_parse(tree, file->text, (size_t)length, path, &file->root, err);
 }
 
@@ -129,7 +130,7 @@ static enum status change(
         return status;
     }
     if (!is_valid(beside, check, err)) {
-        err_add_context(err, "the settings cannot take this change, and stay as they are");
+        err_add_context(err, "this change cannot be applied, so the settings are unchanged");
         status = err->status;
     }
     if (status == STATUS_OK && replaces) {

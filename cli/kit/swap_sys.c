@@ -36,7 +36,7 @@ enum status swap(
 
     if (link(settings, OLD(settings)) != 0) {
         return ERR(
-            err, IO, "could not keep \"%s\" as \"%s\": %s", settings, OLD(settings),
+            err, IO, "could not save \"%s\" as \"%s\": %s", settings, OLD(settings),
             strerror(errno));
     }
     status = settings_file_write(settings, edited, err);

@@ -29,7 +29,7 @@ static enum status run(const char *const words[], struct err *err)
     output[strcspn(output, "\n")] = '\0';
     return code == 0 ? STATUS_OK
                      : ERR(err, REFUSED, "`%s %s` failed: %s", words[0], words[1],
-                           code == -1 ? "there is no such program" : output);
+                           code == -1 ? "the program is not installed" : output);
 }
 
 static enum status put_file(const char *dir, const char *path, const char *text, struct err *err)
@@ -67,21 +67,21 @@ static const char *why_not(const struct node *settings, const struct place_user 
         return "watchdog.mode is off";
     }
     if (device != NULL && !text_equal(device, DEVICE)) {
-        return "watchdog.device names a device of your own";
+        return "watchdog.device is set to a custom device";
     }
     if (file_exists("/run/systemd/container") || file_exists("/run/.containerenv") ||
         file_exists("/.dockerenv")) {
         return "this is a container, and a watchdog would reset its host";
     }
     if (!file_exists(UDEV_SOCKET)) {
-        return "this machine runs no udev";
+        return "this machine does not run udev";
     }
     if (geteuid() != 0) {
-        return "only root can give it to the guard; begin the command with sudo";
+        return "only root can give the guard access to it; run the command with sudo";
     }
     /* One that the guard may open is armed on the primary. */
     return is_armed() && !is_owner(user)
-               ? "another program feeds it, such as systemd with RuntimeWatchdogSec"
+               ? "another program is using it, such as systemd with RuntimeWatchdogSec"
                : NULL;
 }
 
@@ -97,8 +97,8 @@ static enum status change_owner(const struct place_user *user, struct err *err)
     }
     return is_owner(user) ? STATUS_OK
                           : ERR(err, REFUSED,
-                                "udev has not given " DEVICE " to postgres, as " RULE_FILE
-                                " asks; look for a later rule that names another owner");
+                                "udev did not make postgres the owner of " DEVICE ", as " RULE_FILE
+                                " specifies; look for a later rule that sets another owner");
 }
 
 enum status watchdog_give(const struct node *settings, struct err *err)
@@ -117,7 +117,7 @@ enum status watchdog_give(const struct node *settings, struct err *err)
         return status; /* A witness has no guard. */
     }
     if (why != NULL) {
-        (void)printf("The watchdog is left as it is: %s.\n", why);
+        (void)printf("The watchdog was not changed: %s.\n", why);
         return STATUS_OK;
     }
     if (!had_device && (run(load_as_at_boot, err) != STATUS_OK || !file_exists(DEVICE))) {
@@ -139,9 +139,11 @@ enum status watchdog_give(const struct node *settings, struct err *err)
     /* The Ansible role knows a change by the first four words. */
     (void)printf(
         "The guard %s has the file permissions for " DEVICE "%s.\n"
-        "In a minute, `check` shows whether the service may use it. A watchdog resets the machine\n"
-        "of a primary whose daemon and guard both hang, before there can be a second primary.\n"
-        "`watchdog.mode: off` in the settings prevents that.\n",
+        "In a minute, `check` shows whether the service can use it. If both the daemon and the "
+        "guard\n"
+        "hang on the primary, the watchdog resets the machine before there can be a second "
+        "primary.\n"
+        "To disable this, set `watchdog.mode: off` in the settings.\n",
         was_given ? "already" : "now", had_device ? "" : ", the kernel's softdog");
     return STATUS_OK;
 }

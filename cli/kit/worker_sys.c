@@ -31,7 +31,7 @@ enum status worker_open_own(const char *path, int flags, int *fd, struct err *er
 
     *fd = open(path, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
     if (*fd == -1) {
-        return errno == ENOENT ? ERR(err, NOT_FOUND, "there is no \"%s\"", path)
+        return errno == ENOENT ? ERR(err, NOT_FOUND, "\"%s\" does not exist", path)
                                : ERR(err, IO, "could not open \"%s\": %s", path, strerror(errno));
     }
     if (fstat(*fd, &info) == 0 && S_ISREG(info.st_mode) && info.st_uid == geteuid() &&
@@ -40,7 +40,8 @@ enum status worker_open_own(const char *path, int flags, int *fd, struct err *er
     }
     (void)close(*fd);
     return ERR(
-        err, REFUSED, "another user has made \"%s\"; run this as that user, or remove the file",
+        err, REFUSED,
+        "\"%s\" was created by another user; run this command as that user, or remove the file",
         path);
 }
 
@@ -81,10 +82,10 @@ enum status worker_kill(const char *log, struct err *err)
 
     while (pid > 1 && find_other_worker(log) == pid) {
         if (kill(-pid, SIGKILL) != 0 && errno != ESRCH) {
-            return ERR(err, IO, "could not end process %ld: %s", (long)pid, strerror(errno));
+            return ERR(err, IO, "could not terminate process %ld: %s", (long)pid, strerror(errno));
         }
         if (!await_more(&await)) {
-            return ERR(err, TIMEOUT, "process %ld of an earlier run does not end", (long)pid);
+            return ERR(err, TIMEOUT, "process %ld of an earlier run did not exit", (long)pid);
         }
     }
     return STATUS_OK;
@@ -118,7 +119,7 @@ static int do_work(const struct worker *worker)
     int status;
 
     (void)printf(
-        FIRST_LINE "%ld goes on even after Ctrl-C or a lost connection. It writes to %s\n",
+        FIRST_LINE "%ld continues even after Ctrl-C or a lost connection. It logs to %s\n",
         (long)getpid(), worker->log);
     status = worker->work(worker->argument);
     (void)printf(LAST_LINE "%d\n", status);
@@ -238,14 +239,16 @@ static int watch_until_signal(
     if (status == -1 && interrupt != 0) {
         (void)fprintf(
             stderr,
-            "\nThe work goes on. Its output is in %s, and the same command shows it again.\n",
+            "\n"
+            "The work continues in the background. Its output is in %s; run the same command to "
+            "follow it again.\n",
             worker->log);
         (void)raise(interrupt);
     }
     return status != -1
                ? status
                : ctl_error(
-                     "the process that did the work has ended half way. Run this command again");
+                     "the background process exited before it finished. Run this command again");
 }
 
 int worker_run(const struct worker *worker)

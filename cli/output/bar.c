@@ -79,7 +79,7 @@ static void add_time_left(const struct bar *bar, struct text *out)
         return;
     }
     if (moved == 0) {
-        text_add(out, took_ms >= WINDOW_MS ? ", stands still" : "");
+        text_add(out, took_ms >= WINDOW_MS ? ", stalled" : "");
         return;
     }
     left = (double)rest / (double)moved * (double)took_ms / 1000;

@@ -56,7 +56,7 @@ enum status diff_unified(const char *before, const char *after, struct text *out
     const enum status status =
         open_input(before, &inputs[0]) && open_input(after, &inputs[1])
             ? run_diff(inputs, out, err)
-            : ERR(err, IO, "could not pass the texts to diff: %s", strerror(errno));
+            : ERR(err, IO, "could not pass the input to diff: %s", strerror(errno));
 
     for (size_t i = 0; i < ARRAY_SIZE(inputs); i++) {
         if (inputs[i].fd != -1) {

@@ -41,7 +41,7 @@ static void add_tested(const struct node *tested, const char *indent, struct tex
     if (tested == NULL) {
         return;
     }
-    text_addf(out, "%sA restore test last passed at ", indent);
+    text_addf(out, "%sThe last successful restore test was at ", indent);
     visible_add(out, member_field(tested, "time"));
     text_add(out, " on ");
     visible_add(out, member_field(tested, "member"));
@@ -61,17 +61,20 @@ void outlook_add_windows(const struct node *backup, const char *indent, struct t
     for (const struct node *at = windows->first; at != NULL; at = at->next) {
         text_addf(
             out, "%s%s from ", indent,
-            at == windows->first ? "Restores work" : "After a gap they work");
+            at == windows->first ? "You can restore to any time"
+                                 : "After a gap, you can restore to any time");
         visible_add(out, member_field(at, "from"));
-        text_add(out, member_flag(at, "open") ? " to the end of the archive, seen at " : " to ");
+        text_add(
+            out, member_flag(at, "open") ? " to the end of the archive, last checked at " : " to ");
         visible_add(out, member_field(at, "to"));
         text_add(out, ".\n");
     }
     text_addf(
-        out, "%s%sThe repository was %s", indent, windows->count == 0 ? "No restore works. " : "",
+        out, "%s%sThe repository was %s", indent,
+        windows->count == 0 ? "No restore is possible. " : "",
         member_field(backup, "verified")[0] == '\0' ? "never verified" : "verified at ");
     visible_add(out, member_field(backup, "verified"));
-    text_add(out, member_flag(backup, "damaged") ? ", and has damaged or lost files.\n" : ".\n");
+    text_add(out, member_flag(backup, "damaged") ? ", and has damaged or missing files.\n" : ".\n");
 }
 
 static void add_backup(const struct node *backup, struct text *out)
@@ -81,7 +84,7 @@ static void add_backup(const struct node *backup, struct text *out)
         const char *since = windows == NULL ? member_field(backup, "restorable_since")
                                             : member_field(windows->first, "from");
 
-        text_add(out, " The last backup is of ");
+        text_add(out, " The last backup is from ");
         visible_add(out, member_field(backup, "last"));
         text_add(out, since[0] == '\0' ? "" : ", and a restore can go back to ");
         visible_add(out, since);
@@ -89,7 +92,7 @@ static void add_backup(const struct node *backup, struct text *out)
         outlook_add_windows(backup, " ", out);
     }
     if (member_flag(backup, "running")) {
-        text_add(out, " A backup is being made.\n");
+        text_add(out, " A backup is in progress.\n");
     }
 }
 
@@ -108,7 +111,7 @@ void outlook_add_footer(const struct node *cluster, bool with_forecast, struct t
     add_backup(tree_child(cluster, "backup"), out);
     if (first_of(losses) != NULL) {
         outlook_add_losses(losses, " ", out);
-        text_add(out, " To end this notice, " OUTLOOK_LOSS_HELP ".\n");
+        text_add(out, " To clear this notice, " OUTLOOK_LOSS_HELP ".\n");
     }
 }
 
@@ -138,23 +141,24 @@ void outlook_add_failover(const struct node *cluster, const char *name, struct t
         text_add(out, "A failover to \"");
         visible_add(out, name);
         text_add(
-            out, "\" discards all that the primary has written since the loss of WAL. The "
-                 "present primary keeps its data until you run `" WORDS_REINIT "` for it.\n");
+            out, "\" discards everything that the primary has written since the WAL was lost. The "
+                 "current primary keeps its data until you run `" WORDS_REINIT "` for it.\n");
         return;
     }
     if (member_field(candidate, "lsn")[0] == '\0') {
         return;
     }
     text_add(
-        out, member_leader_hands_over(cluster)
-                 ? "Nothing is lost if the primary still runs and hands over. Otherwise a failover"
-                 : "A failover");
+        out,
+        member_leader_hands_over(cluster)
+            ? "Nothing is lost if the primary is still running and hands over. Otherwise a failover"
+            : "A failover");
     text_add(out, " to \"");
     visible_add(out, name);
     if (member_flag(forecast, "synchronous") && member_flag(candidate, "eligible")) {
         text_add(out, "\" loses no commit.\n");
     } else if (lag_bytes == 0) {
-        text_add(out, "\" loses 0 bytes of the WAL that the last primary has reported.\n");
+        text_add(out, "\" loses 0 bytes of the WAL that the last primary reported.\n");
     } else {
         text_add(out, "\" loses at least ");
         amount_add_bytes(out, lag_bytes);

@@ -661,7 +661,7 @@ static void add_member_lines(
         text_addf(out, " %s: %s: %s\n", name, member_field(member, "state"), progress);
     }
     if (tree_child(member, "preparing") != NULL) {
-        text_addf(out, " %s: prepares its stop: %s\n", name, member_field(member, "preparing"));
+        text_addf(out, " %s: is preparing to stop: %s\n", name, member_field(member, "preparing"));
     }
     if (replay[0] != '\0') {
         text_addf(out, " %s: %s\n", name, replay);
@@ -695,7 +695,7 @@ static void add_ttl_change(const struct node *change, struct text *out)
     }
     if (wanted_ms == to_ms) {
         text_addf(
-            out, " The new ttl of %g s takes effect %" PRIu64 " s after its change",
+            out, " The new ttl of %g s takes effect %" PRIu64 " s after the change",
             (double)to_ms / 1000, within_s);
     } else {
         text_addf(

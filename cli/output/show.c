@@ -48,7 +48,7 @@ int show_data(struct ctl *ctl, struct node *rows, enum rows_form form)
     struct err err;
 
     if (rows == NULL || tree_full(&ctl->tree)) {
-        return ctl_error("there is more to show than fits into memory");
+        return ctl_error("the output is too large to fit in memory");
     }
     if (form == ROWS_JSON) {
         status = tree_json_print(rows, 0, &ctl->text, &err);
@@ -65,7 +65,7 @@ bool show_form(const char *name, enum rows_form *form)
     if (rows_form_parse(name, form)) {
         return true;
     }
-    (void)ctl_error("there is no format \"%s\"; give pretty, tsv, json or yaml", name);
+    (void)ctl_error("unknown format \"%s\"; specify pretty, tsv, json or yaml", name);
     return false;
 }
 
@@ -74,7 +74,7 @@ bool show_watch(struct watch *watch)
     if (watch_parse(watch)) {
         return true;
     }
-    (void)ctl_error("--watch \"%s\" is not right; give seconds, such as 5", watch->typed);
+    (void)ctl_error("--watch \"%s\" is not valid; specify seconds, such as 5", watch->typed);
     return false;
 }
 
@@ -105,12 +105,11 @@ int show_list(struct ctl *ctl, const struct node *cluster, enum rows_form form, 
     int status;
 
     if (rows == NULL || tree_full(&ctl->tree)) {
-        return ctl_error("the cluster is too large to be shown");
+        return ctl_error("the cluster is too large to show");
     }
     if (form == ROWS_JSON || form == ROWS_YAML) {
-        return notes_add(&ctl->tree, rows, cluster)
-                   ? show_data(ctl, rows, form)
-                   : ctl_error("the cluster is too large to be shown");
+        return notes_add(&ctl->tree, rows, cluster) ? show_data(ctl, rows, form)
+                                                    : ctl_error("the cluster is too large to show");
     }
     text_init(&text, header, sizeof header);
     rows_header(cluster, &text);
@@ -129,7 +128,7 @@ int show_members(struct ctl *ctl, const struct node *cluster, enum rows_form for
     struct node *backup = tree_map(&ctl->tree);
 
     if (tree_full(&ctl->tree)) {
-        return ctl_error("the cluster is too large to be shown");
+        return ctl_error("the cluster is too large to show");
     }
     if (member_flag(tree_child(cluster, "backup"), "running")) {
         ctl_put_true(ctl, backup, "running");
@@ -156,7 +155,7 @@ int show_history_table(struct ctl *ctl, const struct node *history, enum rows_fo
     struct rows_layout layout;
 
     rows_history_layout(&layout);
-    return rows == NULL || tree_full(&ctl->tree) ? ctl_error("the history is too long to be shown")
+    return rows == NULL || tree_full(&ctl->tree) ? ctl_error("the history is too long to show")
                                                  : show_rows(ctl, rows, &layout, form);
 }
 
@@ -166,6 +165,6 @@ int show_grants_table(struct ctl *ctl, const struct node *state, enum rows_form 
     struct rows_layout layout;
 
     rows_grants_layout(&layout);
-    return rows == NULL || tree_full(&ctl->tree) ? ctl_error("the history is too long to be shown")
+    return rows == NULL || tree_full(&ctl->tree) ? ctl_error("the history is too long to show")
                                                  : show_rows(ctl, rows, &layout, form);
 }

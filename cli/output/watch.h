@@ -15,9 +15,9 @@ struct watch {
 };
 
 /* The two options, for the table of a command. `watch` is a struct watch. */
-#define WATCH_OPTIONS(watch)                                                 \
-    OPTION_FLAG("watch2", 'W', &(watch).plain, "repeat it every 2 seconds"), \
-        OPTION_VALUE("watch", 'w', &(watch).typed, "SECONDS", "repeat it this often")
+#define WATCH_OPTIONS(watch)                                              \
+    OPTION_FLAG("watch2", 'W', &(watch).plain, "repeat every 2 seconds"), \
+        OPTION_VALUE("watch", 'w', &(watch).typed, "SECONDS", "repeat at this interval")
 
 /* Sets `seconds`. False if the user typed no number of seconds. */
 MUST_CHECK bool watch_parse(struct watch *watch);

@@ -125,8 +125,8 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
     bool waits = false;
     struct long_work_defer defer = {.typed = NULL};
     const struct options_spec specs[] = {
-        OPTION_FLAG("wait", 0, &waits, "ask again until the answer is yes"),
-        OPTION_VALUE("timeout", 0, &timeout, "SECONDS", "how long --wait asks; 600 by default"),
+        OPTION_FLAG("wait", 0, &waits, "retry until it is safe to stop"),
+        OPTION_VALUE("timeout", 0, &timeout, "SECONDS", "how long --wait retries (default: 600)"),
         OPTION_VALUE("defer", 0, &defer.typed, "SECONDS", LONG_WORK_PURPOSE),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
@@ -137,11 +137,11 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
         return ctl_call_usage(&call, "ok-to-stop [OPTION]... [MEMBER]");
     }
     if (timeout != NULL && !waits) {
-        (void)ctl_error("--timeout says how long --wait asks; add --wait, or leave out --timeout");
+        (void)ctl_error("--timeout requires --wait; add --wait, or omit --timeout");
         return CTL_USAGE;
     }
     if (timeout != NULL && (!duration_parse(timeout, &limit_ms) || limit_ms == 0)) {
-        (void)ctl_error("--timeout %s: it must be above 0; " DURATION_ADVICE, timeout);
+        (void)ctl_error("--timeout %s: it must be greater than 0; " DURATION_ADVICE, timeout);
         return CTL_USAGE;
     }
     if (!long_work_parse(&defer, NULL)) {
@@ -151,8 +151,8 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
         name = call.words[0];
     }
     if (name[0] == '\0') {
-        (void)ctl_error(
-            "the settings name no node; run this on the node with sudo, or name a member");
+        (void)ctl_error("the settings do not identify a node; run this command on the node with "
+                        "sudo, or specify a member");
         return CTL_USAGE;
     }
     return await_yes(ctl, name, limit_ms, &defer);

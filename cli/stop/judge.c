@@ -72,11 +72,13 @@ static enum stop_answer judge_cluster(const struct stop_question *question, stru
     if (told_operation(question->cluster, &operation)) {
         text_addf(why, "%s; %s", operation.text, operation.remedy);
     } else if (member_flag(question->cluster, "pause")) {
-        text_add(why, "the cluster is paused, so it reacts to no stop; run `" CTL_NAME " resume`");
+        text_add(
+            why,
+            "the cluster is paused, so it would not react to the stop; run `" CTL_NAME " resume`");
     } else if (member_find_leader(question->cluster) == NULL) {
-        text_add(why, "the cluster has no primary; `" CTL_NAME " list` says why");
+        text_add(why, "the cluster has no primary; `" CTL_NAME " list` shows why");
     } else if (tree_child(request, "kind") != NULL && tree_child(request, "at") == NULL) {
-        text_add(why, "the primary is being changed");
+        text_add(why, "a switchover or failover is in progress");
     } else {
         return STOP_OK;
     }
@@ -96,17 +98,18 @@ static enum stop_answer judge_layout(const struct stop_question *question, struc
     if (member == NULL) {
         text_add(why, "the cluster has no such member; `" CTL_NAME " list` shows the names");
     } else if (servers_left == 0) {
-        text_add(why, "no other node has a PostgreSQL; add a node");
+        text_add(why, "no other node runs PostgreSQL; add a node");
     } else if (voters < 3 && !member_flag(member, "novote")) {
-        text_add(why, "a majority without it needs three nodes that vote; add a node or a witness");
+        text_add(
+            why, "keeping a majority without it requires three voters; add a node or a witness");
     } else if (is_strict(question->dynamic) && servers_left == 1) {
         text_add(
-            why, "every commit would wait, because synchronous_mode_strict needs a replica; add a "
-                 "node, or run `" CTL_NAME " edit-config -s synchronous_mode_strict=false`");
+            why, "all commits would wait, because synchronous_mode_strict requires a replica; add "
+                 "a node, or run `" CTL_NAME " edit-config -s synchronous_mode_strict=false`");
     } else if (names_own_standbys(question->dynamic) && !member_flag(member, "witness")) {
         text_add(
-            why, "commits may wait for it, because of your own synchronous_standby_names; judge "
-                 "that yourself, or use synchronous_mode");
+            why, "commits may wait for it, because you set synchronous_standby_names yourself; "
+                 "check that manually, or use synchronous_mode");
     } else {
         return STOP_OK;
     }
@@ -127,7 +130,7 @@ static enum stop_answer judge_votes(const struct stop_question *question, struct
         (left > 1 || member_flag(member_find(question->state, question->name), "novote"))) {
         return STOP_OK;
     }
-    text_add(why, "the others would have no majority");
+    text_add(why, "the other nodes would not have a majority");
     for (const struct node *at = first(question->state); at != NULL; at = at->next) {
         if (is_asked(question, at) || member_flag(at, "novote")) {
             continue;
@@ -149,7 +152,7 @@ static enum stop_answer judge_primary(const struct stop_question *question, stru
         }
     }
     if (!primary_stops(question)) {
-        text_add(why, "the primary does not run, or is being stopped");
+        text_add(why, "the primary is not running, or is being stopped");
         return STOP_NOT_NOW;
     }
     text_add(why, "it is the primary, and no replica can take over");
@@ -171,7 +174,7 @@ static enum stop_answer judge_slots(const struct stop_question *question, struct
     }
     text_add(
         why, "it is the primary, and no replica has a usable copy of a logical slot yet; wait for "
-             "that, or see what `" CTL_NAME " list` advises");
+             "the copy, or see `" CTL_NAME " list` for advice");
     return STOP_NOT_NOW;
 }
 
@@ -201,8 +204,8 @@ static enum stop_answer judge_commits(const struct stop_question *question, stru
             !keeps_standby(question, at)) {
             text_addf(
                 why,
-                "every commit on %s would wait, because synchronous_mode_strict needs a replica "
-                "that streams, in a site that synchronous_cross_site allows; repair or add one",
+                "all commits on %s would wait, because synchronous_mode_strict requires a "
+                "streaming replica in a site that synchronous_cross_site allows; repair or add one",
                 name_of(at));
             return STOP_NOT_NOW;
         }
@@ -233,15 +236,15 @@ static enum stop_answer judge_copies(const struct stop_question *question, struc
         return STOP_OK;
     }
     text_add(
-        why, primary_stops(question) ? "it is the primary, and only one replica streams"
-                                     : "it is the only replica that streams");
-    text_add(why, ", so new commits would be on one machine only");
+        why, primary_stops(question) ? "it is the primary, and only one replica is streaming"
+                                     : "it is the only streaming replica");
+    text_add(why, ", so new commits would exist on only one machine");
     for (const struct node *at = first(question->cluster); at != NULL; at = at->next) {
         if (is_missed(question, at)) {
-            text_addf(why, "; %s does not stream", name_of(at));
+            text_addf(why, "; %s is not streaming", name_of(at));
         }
     }
-    text_add(why, "; wait for that, or see what `" CTL_NAME " list` advises");
+    text_add(why, "; wait for streaming to resume, or see `" CTL_NAME " list` for advice");
     return STOP_NOT_NOW;
 }
 
@@ -256,14 +259,14 @@ static enum stop_answer judge_archive(const struct stop_question *question, stru
         pgparams_wal_keep_bytes(tree_get(question->dynamic->root, "postgresql.parameters"));
 
     if (told_has(cluster, member_find(cluster, question->name), FINDING_OLD_WAL_WAITS)) {
-        text_add(why, "the archive still lacks WAL from when this node was the primary");
+        text_add(why, "WAL from when this node was the primary has not been archived yet");
         return STOP_NOT_NOW;
     }
     if (!primary_stops(question)) {
         return STOP_OK;
     }
     if (waiting_bytes > (uint64_t)kept_bytes) {
-        text_add(why, "the archive could get a gap, because it lacks ");
+        text_add(why, "the archive could get a gap, because it is missing ");
         amount_add_bytes(why, waiting_bytes);
         text_add(
             why, " of WAL, which is more than the replicas keep (wal_keep_size); repair the "
@@ -273,7 +276,9 @@ static enum stop_answer judge_archive(const struct stop_question *question, stru
     if (successor != NULL && (told_has(cluster, successor, FINDING_ARCHIVE_PATH_WRONG) ||
                               told_has(cluster, successor, FINDING_ARCHIVE_COMMAND_PATH_WRONG))) {
         text_addf(
-            why, "%s would take over, and archive no WAL; `" CTL_NAME " list` says what helps",
+            why,
+            "%s would take over, but could not archive WAL; `" CTL_NAME
+            " list` shows how to fix it",
             name_of(successor));
         return STOP_NOT_NOW;
     }
@@ -294,11 +299,11 @@ enum stop_answer stop_judge(const struct stop_question *question, struct text *w
             return answer;
         }
     }
-    text_add(why, "the others keep a majority, and ");
+    text_add(why, "the other nodes keep a majority, and ");
     if (primary_stops(question)) {
-        text_add(why, "a replica takes over by a switchover");
+        text_add(why, "a replica takes over in a switchover");
     } else {
-        text_addf(why, "%s stays the primary", name_of(member_find_leader(question->cluster)));
+        text_addf(why, "%s remains the primary", name_of(member_find_leader(question->cluster)));
     }
     return STOP_OK;
 }

@@ -13,9 +13,9 @@
 #define ANSWER_MS  1000
 #define GROUPS_MAX 8
 #define GROUP_SIZE 192
-#define EFFECT                                                                                   \
-    "A reboot ends their sessions, also idle ones, and they must connect again through another " \
-    "node"
+#define EFFECT                                                                              \
+    "A reboot disconnects their sessions, even idle ones, and they must reconnect through " \
+    "another node"
 
 struct asking {
     const struct conf_pgbouncer *conf;
@@ -107,7 +107,7 @@ static void ask_console(const struct conf_pgbouncer *conf, const char *name)
 
     if (run_process(&run, &err) != CTL_OK) {
         (void)printf(
-            "Note: PgBouncer on %s does not tell whether it has clients. " EFFECT ".\n", name);
+            "Note: could not check whether PgBouncer on %s has clients. " EFFECT ".\n", name);
     } else if (asking.clients.count > 0) {
         print_clients(name, &asking.clients);
     }
@@ -126,7 +126,8 @@ void stop_name_pooler_clients(const struct ctl *ctl, const struct node *config, 
         conf_unload(&node.file);
     } else if (pooling_is_enabled(config, name)) {
         (void)printf(
-            "Note: PgBouncer on %s may have clients, which this command names there. " EFFECT ".\n",
+            "Note: PgBouncer on %s may have clients; run this command there to list them. " EFFECT
+            ".\n",
             name);
     }
 }

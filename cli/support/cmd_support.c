@@ -25,16 +25,16 @@
 
 #define FILE_BYTES ((size_t)32 << 20) /* More than all parts. It is touched only as it is used. */
 
-#define WARNING_OF_LOGS                                                                        \
-    "Its logs have no statements, details or quoted values; --full-logs keeps them. Names in " \
-    "double quotes stay, as in column \"x\", and so may secrets that pgbaton does not know. "  \
-    "Read the file before you send it."
-#define WARNING_OF_FULL_LOGS                                                                     \
-    "Logs may hold users' data, such as statements and rows, and secrets that pgbaton does not " \
-    "know. Read the file before you send it."
-#define WARNING_OF_NAMES                                                                        \
-    "It has no logs, but the names of machines, databases and roles. Read the file before you " \
-    "send it."
+#define WARNING_OF_LOGS                                                                            \
+    "Statements, details and quoted values were removed from the logs; --full-logs keeps them. "   \
+    "Names in double quotes remain, as in column \"x\", and so may secrets that pgbaton does not " \
+    "know. Review the file before you send it."
+#define WARNING_OF_FULL_LOGS                                                                      \
+    "The logs may contain user data, such as statements and rows, and secrets that pgbaton does " \
+    "not know. Review the file before you send it."
+#define WARNING_OF_NAMES                                                                       \
+    "The file contains no logs, but does contain the names of machines, databases and roles. " \
+    "Review the file before you send it."
 
 enum logs {
     LOGS_NONE,
@@ -147,7 +147,7 @@ static void add_stored_events(struct support *support)
     support_capture(support_print_events, &support->place, &text);
     if (tree_json_parse(&support->ctl->tree, text.data, text.length, &answer, &err) == STATUS_OK) {
         timeline_merge(&support->ctl->tree, support->events, answer);
-        text_add(&support->out, "This machine's file of events was read.\n");
+        text_add(&support->out, "The events were read from this machine's event file.\n");
     } else {
         text_addf(&support->out, "Not collected: %s", text.data);
     }
@@ -171,7 +171,7 @@ static void ask_node(struct support *support, const char *url)
     if (tree_child(support->answers, member_field(answer, "name")) != NULL) {
         return;
     }
-    text_addf(&support->out, "%s has answered at %s.\n", member_field(answer, "name"), url);
+    text_addf(&support->out, "%s responded at %s.\n", member_field(answer, "name"), url);
     tree_put(&ctl->tree, support->answers, member_field(answer, "name"), said);
     tree_put(&ctl->tree, said, "state", answer);
     if (ctl_get_at(ctl, url, "/cluster", &answer, NULL, &err) == STATUS_OK) {
@@ -216,7 +216,7 @@ static void add_settings(struct support *support)
 
     add_heading(support, "Configuration of the cluster");
     if (support->answers->count == 0) {
-        text_add(&support->out, "Not collected: no node answers.\n");
+        text_add(&support->out, "Not collected: no node is responding.\n");
     } else if (ctl_get(support->ctl, "/config", &config, NULL, &err) == STATUS_OK) {
         add_tree(support, config, SECRETS_IN_CONFIG);
     } else {
@@ -236,7 +236,8 @@ static void add_settings(struct support *support)
 static void collect(struct support *support, bool has_logs)
 {
     const struct support_place *place = &support->place;
-    const char *no_data = place->data_dir != NULL ? NULL : "the settings have no data directory";
+    const char *no_data =
+        place->data_dir != NULL ? NULL : "the settings do not specify a data directory";
 
     add_part(support, "Findings: " CTL_NAME " check", print_check, NULL);
     add_part(
@@ -245,12 +246,13 @@ static void collect(struct support *support, bool has_logs)
     add_events(support);
     add_part(support, "Sessions on this machine", support_print_sessions, no_data);
     add_settings(support);
-    add_heading(support, "What each node says: GET /state and GET /cluster");
+    add_heading(support, "What each node reports: GET /state and GET /cluster");
     add_tree(support, support->answers, SECRETS_IN_ANSWER);
     if (has_logs) {
         add_part(
             support, "Log of the daemon", support_print_daemon_log,
-            place->log_dir != NULL ? NULL : "without log.dir it is in the output of the service");
+            place->log_dir != NULL ? NULL
+                                   : "without log.dir, the daemon logs to the service's output");
         add_part(support, "Log of PostgreSQL", support_print_postgres_log, no_data);
         add_part(support, "Journal", support_print_journal, NULL);
     }
@@ -265,13 +267,13 @@ static void finish(struct support *support, struct text *text)
     ASSERT(marks != NULL);
     begin_text(&scrubbed);
     if (tree_full(&support->ctl->tree)) {
-        text_add(&scrubbed, "Nothing was collected: the answers do not fit into memory.\n");
+        text_add(&scrubbed, "Nothing was collected: the responses do not fit in memory.\n");
     } else {
         secrets_scrub(&support->secrets, support->out.data, marks, &scrubbed);
     }
     visible_add_lines(text, scrubbed.data);
     if (text_overflowed(&support->out) || text_overflowed(&scrubbed) || text_overflowed(text)) {
-        (void)fputs("The end of the file is cut off, because it has reached 32 MB.\n", stderr);
+        (void)fputs("The file was truncated at 32 MB.\n", stderr);
     }
     free(scrubbed.data);
     free(marks);
@@ -300,9 +302,9 @@ static int make_file(struct ctl *ctl, const char *path, enum logs logs)
     begin_text(&text);
     text_addf(
         &text,
-        "%s\n" MASK_STARS " stands for a secret, a command, an unknown setting or users' data.\n",
+        "%s\n" MASK_STARS " replaces a secret, a command, an unknown setting or user data.\n",
         warning);
-    text_addf(&text, "Made at %s by " CTL_NAME " %s.\n", now, product_full_version());
+    text_addf(&text, "Created at %s by " CTL_NAME " %s.\n", now, product_full_version());
     begin_text(&support.out);
     secrets_init(&support.secrets, &ctl->tree);
     read_settings(&support);
@@ -317,8 +319,10 @@ static int make_file(struct ctl *ctl, const char *path, enum logs logs)
     }
     text_addf(
         &ctl->text,
-        "Wrote %s, with the answers of %u node%s.\n%s\nIts sessions and logs are those of this "
-        "machine, so run this on the primary and on each node that has a problem.\n",
+        "Wrote %s, with the responses of %u node%s.\n"
+        "%s\n"
+        "The sessions and logs come from this machine only, so run this command on the primary and "
+        "on each node that has a problem.\n",
         path, support.answers->count, support.answers->count == 1 ? "" : "s", warning);
     return ctl_print(ctl);
 }
@@ -329,8 +333,8 @@ int cmd_support(struct ctl *ctl, int argc, char **argv)
     bool no_logs = false;
     bool full_logs = false;
     const struct options_spec specs[] = {
-        OPTION_VALUE("output", 'o', &path, "FILE", "the name of the new file"),
-        OPTION_FLAG("no-logs", 0, &no_logs, "leave out the logs"),
+        OPTION_VALUE("output", 'o', &path, "FILE", "write to this new file"),
+        OPTION_FLAG("no-logs", 0, &no_logs, "omit the logs"),
         OPTION_FLAG(
             "full-logs", 0, &full_logs, "keep the statements, details and values in the logs"),
     };
@@ -342,7 +346,7 @@ int cmd_support(struct ctl *ctl, int argc, char **argv)
         return ctl_call_usage(&call, "support [OPTION]...");
     }
     if (no_logs && full_logs) {
-        (void)ctl_error("--no-logs and --full-logs contradict each other; specify only one");
+        (void)ctl_error("--no-logs and --full-logs cannot be used together");
         return CTL_USAGE;
     }
     when_from_wall_ms(clock_wall_ms(), 0, &when);

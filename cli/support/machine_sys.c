@@ -189,7 +189,7 @@ void support_print_postgres_log(const struct support_place *place)
             DIRS_PATH("%s/current_logfiles", place->data_dir), list, sizeof list, NULL, &err) !=
         STATUS_OK) {
         (void)printf("Not collected: %s\n", err.text);
-        (void)puts("Without logging_collector, PostgreSQL writes to the output of the service.");
+        (void)puts("Without logging_collector, PostgreSQL logs to the service's output.");
         return;
     }
     for (char *line = strsep(&rest, "\n"); line != NULL; line = strsep(&rest, "\n")) {
@@ -215,13 +215,16 @@ void support_print_journal(const struct support_place *place)
                        "output of `docker logs` or `podman logs` too.");
             return;
         }
-        (void)puts(i == 0 ? "The service:" : "Warnings of the kernel:");
+        (void)puts(i == 0 ? "The service:" : "Kernel warnings:");
         if (i == 0) {
             print_log(place, "journal", output, strlen(output));
         } else {
             (void)fputs(output, stdout);
         }
-        (void)puts(strlen(output) == sizeof output - 1 ? "\nCut off: the lines are too long." : "");
+        (void)puts(
+            strlen(output) == sizeof output - 1 ? "\n"
+                                                  "Truncated: the lines are too long."
+                                                : "");
     }
 }
 
@@ -256,7 +259,11 @@ void support_capture(support_part *part, const struct support_place *place, stru
         text_add_bytes(out, bytes[i] == '\0' ? " " : &bytes[i], 1);
     }
     if (status < 0 || text_overflowed(&said)) {
-        text_addf(out, "\nCut off: %s.\n", status < 0 ? err.text : "it is too long");
+        text_addf(
+            out,
+            "\n"
+            "Truncated: %s.\n",
+            status < 0 ? err.text : "it is too long");
     }
 }
 
@@ -266,7 +273,7 @@ enum status support_create(const char *path, int *fd, struct err *err)
 {
     *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     return *fd != -1 ? STATUS_OK
-                     : ERR(err, IO, "could not make \"%s\": %s; name a new file with --output",
+                     : ERR(err, IO, "could not create \"%s\": %s; specify a new file with --output",
                            path, strerror(errno));
 }
 
@@ -282,6 +289,6 @@ enum status support_write(const char *path, int fd, const struct text *text, str
     }
     (void)unlink(path); /* Half a file would pass for a whole one. */
     return ERR(
-        err, IO, "could not write \"%s\": %s; name a file on another disk with --output", path,
+        err, IO, "could not write \"%s\": %s; specify a file on another disk with --output", path,
         strerror(cause));
 }

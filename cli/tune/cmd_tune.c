@@ -10,7 +10,7 @@ int cmd_tune(struct ctl *ctl, int argc, char **argv)
 {
     bool force = false;
     const struct options_spec specs[] = {
-        OPTION_FLAG("force", 0, &force, "do not ask whether this is meant"),
+        OPTION_FLAG("force", 0, &force, "do not ask for confirmation"),
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct survey survey;
@@ -26,7 +26,8 @@ int cmd_tune(struct ctl *ctl, int argc, char **argv)
         return CTL_FAILED;
     }
     if (ctl->settings.path == NULL || ctl->settings.postgresql == NULL) {
-        (void)printf("For the watchdogs, run this command on each node that has a PostgreSQL.\n");
+        (void)printf(
+            "To set up the watchdogs, run this command on each node that has PostgreSQL.\n");
         return CTL_OK;
     }
     return tuner_give_watchdog(ctl);

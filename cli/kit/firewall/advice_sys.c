@@ -136,8 +136,10 @@ void firewall_advise(const struct firewall_wish *wish)
     text_init(&advice, bytes, sizeof bytes);
     text_addf(
         &advice,
-        "The firewall of this machine, %s, may block %s.%s\nTo let only %s in, now and after a "
-        "reboot, run this here. Use a second terminal if this one waits:\n\n" INDENT,
+        "This machine's firewall, %s, may block %s.%s\n"
+        "To allow only %s, now and after a reboot, run the following here. Use a second terminal "
+        "if this one is waiting:\n"
+        "\n" INDENT,
         firewall_name(firewall.kind), count == 1 ? gaps[0].address : "the other nodes",
         firewall.rules[0] == '\0' ? " Its rules could not be read." : "",
         count == 1 ? "that node" : "those nodes");
@@ -187,8 +189,9 @@ void firewall_advise_other(
     text_init(&advice, bytes, sizeof bytes);
     text_addf(
         &advice,
-        "If %s is up, its firewall may block port %u, as %s does in this way. To let this machine "
-        "in, run this there:\n\n" INDENT,
+        "If %s is up, its firewall may be blocking port %u; this failure is typical of %s. To "
+        "allow this machine, run the following there:\n"
+        "\n" INDENT,
         host, (unsigned)port, firewall_name(kind));
     firewall_print_commands(kind, &gap, 1, "\n" INDENT, &advice);
     text_addf(&advice, "\n\n%s", remark);

@@ -18,9 +18,9 @@
 #define FIREWALL_RULES_SIZE  262144
 
 /* A remark for the first rules of a node. */
-#define FIREWALL_FOR_CLIENTS                                                                     \
-    "Clients need such a rule for the port of PostgreSQL, and HAProxy for that of the REST API " \
-    "too.\n"
+#define FIREWALL_FOR_CLIENTS                                                                  \
+    "Clients need a similar rule for the PostgreSQL port, and HAProxy also for the REST API " \
+    "port.\n"
 
 enum firewall_kind {
     FIREWALL_NONE,

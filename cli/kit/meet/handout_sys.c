@@ -95,8 +95,8 @@ enum status handout_read_code(const char *path, char code[HANDOUT_CODE_MAX + 1],
     }
     return ERR(
         err, INVALID,
-        "\"%s\" has no code, which is one line of %d to %d random letters and digits; "
-        "`openssl rand -hex 16` makes one",
+        "\"%s\" does not contain a valid code: one line of %d to %d random letters and digits. "
+        "Generate one with `openssl rand -hex 16`",
         path, HANDOUT_CODE_MIN, HANDOUT_CODE_MAX);
 }
 
@@ -139,7 +139,7 @@ static enum status channel_send(struct channel *channel, struct err *err)
         } else if (errno == EAGAIN) {
             break;
         } else if (errno != EINTR) {
-            return ERR(err, IO, "the connection broke off: %s", strerror(errno));
+            return ERR(err, IO, "the connection was lost: %s", strerror(errno));
         }
     }
     return STATUS_OK;
@@ -156,9 +156,9 @@ static enum status channel_move(struct channel *channel, struct err *err)
     if (count > 0) {
         status = tls_feed(channel->tls, bytes, (size_t)count, err);
     } else if (count == 0) {
-        return ERR(err, IO, "the other side has closed the connection");
+        return ERR(err, IO, "the other side closed the connection");
     } else if (errno != EAGAIN && errno != EINTR) {
-        return ERR(err, IO, "the connection broke off: %s", strerror(errno));
+        return ERR(err, IO, "the connection was lost: %s", strerror(errno));
     }
     if (status != STATUS_OK) {
         (void)channel_send(channel, &ignored); /* An alert may tell the other side why. */
@@ -219,7 +219,7 @@ static enum status open_port(const struct handout *handout, int *fd, struct err 
     const socklen_t size = ip_socket_address(handout->address, handout->port, &address);
 
     if (size == 0) {
-        return ERR(err, INVALID, "\"%s\" is no address", handout->address);
+        return ERR(err, INVALID, "\"%s\" is not a valid address", handout->address);
     }
     *fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (*fd == -1 || setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
@@ -227,9 +227,9 @@ static enum status open_port(const struct handout *handout, int *fd, struct err 
         const int why = errno;
 
         return ERR(
-            err, IO, "could not listen at %s, port %u: %s%s", handout->address,
+            err, IO, "could not listen on %s, port %u: %s%s", handout->address,
             (unsigned)handout->port, strerror(why),
-            why == EADDRINUSE ? "; does the same command run in another window?" : "");
+            why == EADDRINUSE ? "; is the same command running in another terminal?" : "");
     }
     return STATUS_OK;
 }
@@ -322,12 +322,14 @@ static enum status answer(struct giver *giver, struct visitor *visitor, struct e
         }
         text_addf(
             &text,
-            "no %s has its settings already. If that was not you, somebody else has all passwords "
-            "of this cluster: begin again with new ones",
+            "no %s has already fetched its settings. If that was not you, someone else has all "
+            "passwords of this cluster: start again with new ones",
             handout->items[i].name);
     }
     if (text.length == 0) {
-        text_addf(&text, "no this machine comes from %s, and expected are ", visitor->address);
+        text_addf(
+            &text, "no this machine connected from %s, but the expected nodes are ",
+            visitor->address);
         expect(handout, &text);
     }
     tell_refusal(giver, visitor, line + strlen("no "));
@@ -435,7 +437,7 @@ static enum status wait_for(struct channel *channel, short events, uint64_t end_
     const int count = now_ms >= end_ms ? 0 : poll(&one, 1, (int)(end_ms - now_ms));
 
     if (count == 0) {
-        return ERR(err, TIMEOUT, "it does not answer; let this port through the firewalls");
+        return ERR(err, TIMEOUT, "no response; open this port in the firewalls");
     }
     return count > 0 || errno == EINTR ? STATUS_OK : ERR(err, IO, "%s", strerror(errno));
 }
@@ -448,7 +450,7 @@ static enum status fail_to_connect(int error, struct err *err)
     return ERR(
         err, IO, "%s%s", strerror(error),
         error == ECONNREFUSED
-            ? "; there \"setup\" or \"member add\" must wait for this machine at the moment"
+            ? "; \"setup\" or \"member add\" must be running there, and waiting for this machine"
             : "");
 }
 
@@ -466,7 +468,9 @@ static enum status reach(
 
     if (size == 0) {
         return ERR(
-            err, INVALID, "this is no address, and no known host; give that of the first machine");
+            err, INVALID,
+            "this is not an IP address or a known host name; specify the address of the first "
+            "machine");
     }
     channel->fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (channel->fd == -1 ||
@@ -492,7 +496,8 @@ static enum status receive(struct channel *channel, size_t length, uint64_t end_
                 ? input->length < length
                 : input->length == 0 || memchr(buffer_bytes(input), '\n', input->length) == NULL)) {
         if (input->length > HANDOUT_BYTES_MAX) {
-            return ERR(err, INVALID, "the answer is too long; are both machines of one version?");
+            return ERR(
+                err, INVALID, "the response is too long; do both machines run the same version?");
         }
         status = wait_for(channel, wanted(channel), end_ms, err);
         if (status == STATUS_OK) {
@@ -517,7 +522,8 @@ static enum status read_answer(
     end = memchr(buffer_bytes(input), '\n', input->length);
     length = (size_t)(end - (const char *)buffer_bytes(input));
     if (length >= sizeof line) {
-        return ERR(err, INVALID, "the answer is too long; are both machines of one version?");
+        return ERR(
+            err, INVALID, "the response is too long; do both machines run the same version?");
     }
     memcpy(line, buffer_bytes(input), length);
     line[length] = '\0';
@@ -527,7 +533,7 @@ static enum status read_answer(
     }
     length = text_starts_with(line, "ok ") ? strtoul(line + strlen("ok "), NULL, 10) : 0;
     if (length == 0 || length > HANDOUT_BYTES_MAX) {
-        return ERR(err, INVALID, "the answer is not right; are both machines of one version?");
+        return ERR(err, INVALID, "unexpected response; do both machines run the same version?");
     }
     status = receive(channel, length, end_ms, err);
     if (status == STATUS_OK) {
@@ -551,7 +557,7 @@ static enum status shake_hands(struct channel *channel, uint64_t end_ms, struct 
         }
     }
     return status == STATUS_REFUSED
-               ? ERR(err, REFUSED, HANDOUT_WRONG_CODE ". The other machine shows the right one")
+               ? ERR(err, REFUSED, HANDOUT_WRONG_CODE ". The other machine shows the correct code")
                : status;
 }
 

@@ -31,8 +31,9 @@
 #define HANDOUT_WRONG_CODE "the code is wrong"
 
 /* An error has these words if the connection failed as it does at such a firewall. */
-#define HANDOUT_REJECTED "firewalld there may reject it, or that machine is down"
-#define HANDOUT_DROPPED  "it does not answer; let this port through the firewalls, such as ufw there"
+#define HANDOUT_REJECTED \
+    "that machine may be down, or its firewalld may be rejecting the connection"
+#define HANDOUT_DROPPED "no response; open this port in the firewalls, such as ufw on that machine"
 
 /* A new code. If the kernel has no random bytes, the process ends. */
 void handout_make_code(char code[HANDOUT_CODE_SIZE]);

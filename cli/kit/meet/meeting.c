@@ -49,8 +49,8 @@ enum status meeting_add_members(
             !place_find_address(host, address, sizeof address)) {
             return ERR(
                 err, NOT_FOUND,
-                "this machine finds no IP address for %s, whose REST API is at \"%s\"; check its "
-                "restapi.connect_address, and the name server or /etc/hosts here",
+                "this machine cannot resolve the address of %s, whose REST API is at \"%s\"; check "
+                "its restapi.connect_address, and DNS or /etc/hosts on this machine",
                 name, member_field(at, "api_url"));
         }
         if (text_equal(name, self)) {
@@ -114,7 +114,8 @@ static void say_what_to_do(const struct meeting *meeting, const struct meeting_c
         (void)printf("It asks for this code: %s\n", meeting->code);
     }
     if (!has_file && call->secret != NULL) {
-        (void)printf("Keep the code secret: it opens %s. Ctrl-C ends it.\n", call->secret);
+        (void)printf(
+            "Keep the code secret: it gives access to %s. Ctrl-C revokes it.\n", call->secret);
     }
     (void)fflush(stdout);
 }
@@ -129,7 +130,7 @@ static void say_who_came(
     if (call->arrived != NULL && guest != NULL) {
         (void)printf("%s %s.\n", guest->name, call->arrived);
     } else if (call->secret != NULL) {
-        (void)printf("Somebody at %s was refused: %s.\n", address, why);
+        (void)printf("A connection from %s was refused: %s.\n", address, why);
     }
     (void)fflush(stdout);
 }
@@ -193,7 +194,7 @@ static enum status hold(
             handout_serve(giver, look_ms);
         } else if (clock_boot_ms() - await.since_ms >= patience_ms) {
             status =
-                ERR(err, TIMEOUT, "%s %s not come%s", names,
+                ERR(err, TIMEOUT, "%s %s not connected%s", names,
                     name_missing(meeting, names) == 1 ? "has" : "have",
                     help == NULL ? ", and the code has expired. Run this command again" : "");
         } else {
@@ -228,7 +229,7 @@ enum status meeting_ask_code(struct meeting *meeting, struct err *err)
 {
     return meeting->code[0] != '\0' || prompt_secret("Code", meeting->code, sizeof meeting->code)
                ? STATUS_OK
-               : ERR(err, REFUSED, "no code was given; a script gives it with --code-file");
+               : ERR(err, REFUSED, "no code was entered; in a script, use --code-file");
 }
 
 enum status meeting_visit(
@@ -276,14 +277,15 @@ enum status meeting_come(struct meeting *meeting, handout_keep *keep, void *owne
             suspected = suspect(err);
             firewall_advise_other(
                 suspected, meeting->from, HANDOUT_PORT,
-                "The command that waits there has printed all rules that such a firewall lacks.\n");
+                "The command that is waiting on that machine has printed all the rules that its "
+                "firewall needs.\n");
         }
         if ((status != STATUS_IO && status != STATUS_TIMEOUT) || guest.has_answer ||
             meeting->code_file == NULL || !await_more(&await)) {
             return status;
         }
         if (is_first) {
-            (void)printf("%s. Trying for %u minutes.\n", err->text, MEETING_MINUTES);
+            (void)printf("%s. Retrying for %u minutes.\n", err->text, MEETING_MINUTES);
             (void)fflush(stdout);
         }
     }

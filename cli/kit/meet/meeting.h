@@ -31,7 +31,7 @@ struct meeting {
 #define MEETING_OPTION(meeting)                        \
     OPTION_VALUE(                                      \
         "code-file", 0, &(meeting)->code_file, "FILE", \
-        "each machine has the code in such a file, so nobody types it")
+        "read the code from this file on each machine, instead of typing it")
 
 /* Reads the file of --code-file, if there is one. Call this before anything changes. */
 MUST_CHECK enum status meeting_read_code(struct meeting *meeting, struct err *err);
