@@ -1,8 +1,8 @@
-"""Writes the pages of this folder from the programs. `make docs` runs it.
+"""Generates the pages in this directory from the programs. `make docs` runs it.
 
 The commands and the settings are what the programs print. The routes and the metrics come from
 their tables in api/, and the findings from findings/table.h.
-rest.toml has the words for each route, and must match that table.
+rest.toml describes each route, and must match that table.
 """
 
 import itertools
@@ -26,7 +26,7 @@ def output(program: str, *arguments: str) -> str:
 
 
 def prose(text: str) -> str:
-    """Markdown would take <data_dir> for a tag."""
+    """Markdown would treat <data_dir> as a tag."""
     return text.replace("<", "&lt;")
 
 
@@ -47,19 +47,21 @@ def page(title: str, parts: Iterable[str]) -> str:
 # --- Commands ---
 
 CLI_HEAD = """
-`pgbatonctl` asks the nodes by HTTP. On a node it needs no options, but it must be able to read the
-settings, so use `sudo`. `CLUSTER` is `scope` of the settings, which `setup` calls `ha`.
+`pgbatonctl` talks to the nodes over HTTP. On a node it needs no options, but it must be able to
+read the settings file, so use `sudo`. `CLUSTER` is the `scope` setting, which `setup` sets to `ha`.
 
-It ends with status 0 if it has done what you asked, 1 if it has failed or was refused, and 2 if the
-command line is wrong. `check` ends with 0 if all is ok, 1 for warnings, and 2 if something is
-wrong. `PGBATONCTL_CONFIG_FILE` stands for `--config-file`, and `LOGLEVEL=DEBUG` shows each request.
-It never sends a change twice: after a lost answer it says `no answer`, and ends with 1.
+It exits with status 0 on success, 1 if the request failed or was refused, and 2 if the command line
+is invalid. `check` exits with 0 if everything is ok, 1 if there are warnings, and 2 if something is
+wrong. `PGBATONCTL_CONFIG_FILE` is equivalent to `--config-file`, and `LOGLEVEL=DEBUG` prints each
+request. It never sends a change twice: if the response is lost, it reports `no answer` and exits
+with status 1.
 """
 
 DAEMON_TAIL = """
-SIGHUP reloads the settings. SIGTERM and SIGINT hand the primary over, stop PostgreSQL, and end the
-daemon. After SIGKILL PostgreSQL runs on, and the next daemon takes it over. SIGUSR2 replaces the
-daemon by the installed program, unless that program cannot run or cannot load the settings.
+SIGHUP reloads the settings. SIGTERM and SIGINT hand over the primary role, stop PostgreSQL, and
+stop the daemon. After SIGKILL, PostgreSQL keeps running, and the next daemon takes control of it.
+SIGUSR2 replaces the running daemon with the installed program, unless that program cannot run or
+cannot load the settings.
 """
 
 
@@ -83,20 +85,21 @@ def cli_page() -> str:
 # --- Settings ---
 
 SETTINGS_HEAD = """
-The settings of a node are in `/etc/pgbaton/pgbaton.yaml`. A dot in a key stands for one level of
-YAML. [`pgbaton.yaml`](../../conf/pgbaton.yaml) has the same keys with examples. Times are seconds
-and sizes are bytes, unless they have a unit, as in `500ms` or `16MB`.
+A node's settings are in `/etc/pgbaton/pgbaton.yaml`. Each dot in a key is one level of YAML
+nesting. [`pgbaton.yaml`](../../conf/pgbaton.yaml) has the same keys with examples. Times are in
+seconds and sizes in bytes, unless you specify a unit, as in `500ms` or `16MB`.
 
-A change takes effect after a [reload](../configure.md#the-settings-of-a-node), after a
-[restart of the daemon](../restart.md#restart-only-the-daemon), or in a new cluster only.
+Depending on the key, a change takes effect after a
+[reload](../configure.md#the-settings-of-a-node), after a
+[restart of the daemon](../restart.md#restart-only-the-daemon), or only in a new cluster.
 
-Each password can [come from a file](../passwords.md#passwords-in-files): add `_file` to its key,
-or `_FILE` to its variable.
+Each password can be [read from a file](../passwords.md#passwords-in-files): append `_file` to its
+key, or `_FILE` to its environment variable.
 """
 
 CLUSTER_HEAD = """
-All nodes share these. Change them with `pgbatonctl edit-config`. A new cluster takes them from
-`bootstrap.dcs` of the settings file.
+All nodes share these settings. Change them with `pgbatonctl edit-config`. A new cluster takes its
+initial values from `bootstrap.dcs` in the settings file.
 """
 
 CLUSTER_PREFIX = "bootstrap.dcs."
@@ -115,7 +118,7 @@ def read_setting(path: str, comment: str) -> Setting:
     """The comment is "Sentence. (allowed; default VALUE; when)", or has fewer parts."""
     sentence, _, brackets = comment.removesuffix(")").rpartition(". (")
     if not sentence:
-        raise ValueError(f"the sample has no sentence and brackets for {path}: {comment}")
+        raise ValueError(f"the sample has no valid comment for {path}: {comment}")
     *facts, when = brackets.split("; ")
     defaults = [fact for fact in facts if re.match("default (?!port )", fact)]
     allowed = ", ".join(fact for fact in facts if fact not in defaults).replace("|", ", ")
@@ -156,7 +159,8 @@ def settings_page() -> str:
     for section in dict.fromkeys(map(section_of, local)):
         parts += [f"### {section}",
                   settings_table(one for one in local if section_of(one) == section)]
-    parts += ["## Settings without an effect", "Files of Patroni may keep these.",
+    parts += ["## Settings without an effect",
+              "You can leave these Patroni settings in your files.",
               table(["key", "why"], ([f"`{one.path.removeprefix(CLUSTER_PREFIX)}`", one.sentence]
                                      for one in every if one.when == NO_EFFECT))]
     return page("Settings", parts)
@@ -165,9 +169,10 @@ def settings_page() -> str:
 # --- Metrics ---
 
 METRICS_HEAD = """
-`GET /metrics` of each node has these, with the labels `scope` and `name`. Those that begin with
-`patroni_` are the ones of Patroni. Those that begin with `pgbaton_repository_` exist only
-with several backup repositories. [Monitoring](../monitoring.md#alerts) explains the alerts.
+Each node serves these metrics at `GET /metrics`, with the labels `scope` and `name`. Those that
+start with `patroni_` are the same as Patroni's. Those that start with `pgbaton_repository_` exist
+only if there are several backup repositories. [Monitoring](../monitoring.md#alerts) explains the
+alerts.
 """
 
 
@@ -188,24 +193,28 @@ def metrics_page() -> str:
 # --- Findings ---
 
 FINDINGS_HEAD = """
-A finding is one thing that is the matter with a node or the cluster. `list`, `check`, the status
-page, `GET /cluster` and the metric `pgbaton_finding` name it by the same code. A code keeps its
-meaning in later versions, but its sentence and its section may change. Words in capitals stand for
-values, and a value in bold is the subject. Words in italics describe a text that depends on the
-case. Some findings add a clause, such as the last change before the trouble began.
+A finding is a problem or a notable condition on a node or in the cluster. `list`, `check`, the
+status page, `GET /cluster` and the metric `pgbaton_finding` all report it with the same code. A
+code keeps its meaning in later versions, but its message and its section may change. In the tables,
+words in capitals are placeholders, and the one in bold is the finding's subject. Words in italics
+describe text that varies from case to case. Some findings add a clause, such as the last change
+before the problem started.
 
-A `note` is advice, or a state that may be meant, and changes no verdict and no exit status. A
-`warning` needs attention, and what is `wrong` needs it now. The verdict is `wrong` only if clients
-are not served. A node lists at most five findings of one code, and counts the rest.
+A `note` is advice, or a state that may be intentional. It affects neither the verdict nor the exit
+status. A `warning` needs attention, and a finding of level `wrong` needs it immediately. The
+verdict is `wrong` only if clients are not being served. A node lists at most five findings with the
+same code, and counts the rest.
 
-If a finding is meant, accept it. It is then shown as accepted, and counts as a note:
+If a condition is intentional, accept the finding. It is then shown as accepted, and counts as a
+note:
 
 ```text
 pgbatonctl edit-config -s 'accept_findings=[fsync_off@n3, "slot_not_copied:debug"]'
 ```
 
-An entry is a code, and may go on with `@MEMBER`, with `:SUBJECT`, or with both. It does not change
-which replica takes over. That there is no primary, or that a node is down, cannot be accepted.
+Each entry is a code, optionally followed by `@MEMBER`, `:SUBJECT`, or both. Accepting a finding
+does not change which replica takes over. You cannot accept a finding that there is no primary, or
+that a node is down.
 """
 
 STRINGS = r'(?:\s*(?:"(?:[^"\\]|\\.)*"|[A-Z_()]))+?'
@@ -213,17 +222,17 @@ STRINGS = r'(?:\s*(?:"(?:[^"\\]|\\.)*"|[A-Z_()]))+?'
 # Some arguments are clauses, and not values. The reference shows one form that a user would see.
 CLAUSES = {
     "{standbys_lack_wal_or_are_behind}":
-        "too few synchronous standbys get WAL, or because they stream and are {size} behind",
-    "{repair_or_wait}": "repair a standby that gets no WAL; for one that is behind, wait, or slow "
-                        "down the bulk write",
+        "too few synchronous standbys are receiving WAL, or because they are {size} behind",
+    "{repair_or_wait}": "fix a standby that is not receiving WAL; for one that is behind, wait, "
+                        "or slow down the bulk write",
     "{with_little_lag}": "", "{last_change}": "", "{more}": "", "{outlook}": "",
     "stop it{how}": "stop it", "{first}put": "put", "{first}`": "`", "{in}": " in ",
     "{of_role}": ' of the role "{role}"', "locale{name}": 'locale "{name}"',
     "{pause}": "the cluster is paused, and its", "{begin_or_end}": "begin",
     "repo{*number}": "repo2", "repo{number}": "repo2",
-    "{ended_or_failed_to_start}": "failed to start, or ended several times",
+    "{ended_or_failed_to_start}": "failed to start, or exited several times",
     "{advice_that_fits_the_blocker}":
-        "for a session: see pg_stat_activity, and end that transaction if it is not needed",
+        "for a session: check pg_stat_activity, and terminate that transaction if it is not needed",
     "{alternative}": "start a node that can take over", "{reload}": "systemctl reload pgbaton",
 }
 
@@ -239,7 +248,7 @@ def show_arguments(text: str) -> str:
 
 
 def words_of(source: str) -> str:
-    """The text of C strings and macros that stand beside each other."""
+    """The text of adjacent C strings and macros."""
     macros = dict(re.findall(r'#define (\w+) +"(.*)"', "".join(
         (ROOT / file).read_text() for file in ("base/words.h", "findings/render.c"))))
     macros |= {"CTL_NAME": "pgbatonctl", "PRODUCT_NAME": "pgbaton"}
@@ -251,9 +260,9 @@ def words_of(source: str) -> str:
 
 def level_of(level: str, traits: str) -> str:
     more = [("OUTAGE|SHUTS_OUT", "wrong on the primary"),
-            ("STATE|CAUSE", "wrong while the node is not at work")] if level != "WRONG" else []
-    more.append(("RANKS_LAST|WRONG_ROWS", "an equal replica takes over first"))
-    more.append(("WRONG_ROWS", "`/replica` answers 503"))
+            ("STATE|CAUSE", "wrong while the node is not serving")] if level != "WRONG" else []
+    more.append(("RANKS_LAST|WRONG_ROWS", "an otherwise equal replica is promoted first"))
+    more.append(("WRONG_ROWS", "`/replica` returns 503"))
     return "; ".join([level.lower(), *(text for names, text in more if re.search(names, traits))])
 
 
@@ -263,15 +272,16 @@ def findings_page() -> str:
     shared = re.compile(r'^SHARED\((\w+), (\w+), (\w+), (\w+), "[^"]*",', re.MULTILINE)
     in_check = {code: f"; {own.lower()} in `check`"
                 for code, _, level, own in shared.findall(source) if own != level}
-    in_check["TRANSACTIONS_FAIL"] = "; note for duplicate keys alone"  # See pgctl/effects/tell.c.
+    # See pgctl/effects/tell.c.
+    in_check["TRANSACTIONS_FAIL"] = "; note if the only errors are duplicate keys"
     source = shared.sub(r"ROW(\1, \2, \3,", source)
     rows = re.findall(rf"^ROW\((\w+), (\w+), (\w+), ([\w |]+),({STRINGS}),({STRINGS})\)$(?!\n )",
                       source, re.MULTILINE)
     if len(rows) != source.count("\nROW("):
-        raise ValueError("a row of findings/table.h has another form than the others")
+        raise ValueError("a row of findings/table.h is not in the expected form")
     parts = [FINDINGS_HEAD]
     for topic, title in re.findall(r'^TOPIC\((\w+), "(.*)"\)', source, re.MULTILINE):
-        parts += [f"## {title}", table(["code", "level", "what it says", "what helps"], (
+        parts += [f"## {title}", table(["code", "level", "message", "what to do"], (
             [f"`{code.lower()}`", level_of(level, traits) + in_check.get(code, ""),
              words_of(sentence), words_of(remedy)]
             for code, of, level, traits, sentence, remedy in rows if of == topic))]
@@ -299,8 +309,8 @@ def route_of(call: dict[str, Any]) -> str:
 
 def require_same(what: str, program: set[str], described: set[str]) -> None:
     if program != described:
-        raise ValueError(f"docs/reference/rest.toml lacks the {what} {sorted(program - described)},"
-                         f" and has too many: {sorted(described - program)}")
+        raise ValueError(f"docs/reference/rest.toml omits the {what} {sorted(program - described)},"
+                         f" and has unknown ones: {sorted(described - program)}")
 
 
 def check_rest(text: dict[str, Any]) -> None:
@@ -331,7 +341,7 @@ def rest_page() -> str:
     text = rest()
     check_rest(text)
     parts = [text["head"], "## Health checks", text["health_head"],
-             table(["path", "answers 200 if"], text["health"].items()), "## Calls"]
+             table(["path", "returns 200 if"], text["health"].items()), "## Calls"]
     for call in text["call"]:
         parts += describe_call(call)
     return page("HTTP", parts)
