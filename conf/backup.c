@@ -11,7 +11,7 @@ const char *backup_why_no_stanza(const char *stanza)
 
     return length == 0 || length >= CONF_NAME_MAX || strspn(stanza, PLAIN) < length ||
                    stanza[0] == '.'
-               ? "give a name of at most 63 letters, digits and - _ ., such as ha"
+               ? "specify a name of at most 63 letters, digits and - _ ., such as ha"
                : NULL;
 }
 
@@ -19,8 +19,7 @@ const char *backup_why_no_directory(const char *directory)
 {
     return directory[0] != '/' || strlen(directory) > BACKUP_DIRECTORY_MAX ||
                    strstr(directory, "//") != NULL || strpbrk(directory, "\r\n") != NULL
-               ? "give an absolute path without \"//\" and of at most 500 bytes, such as "
-                 "/srv/backup"
+               ? "specify an absolute path of at most 500 bytes without \"//\", such as /srv/backup"
                : NULL;
 }
 
@@ -42,7 +41,7 @@ static bool read_time_of_day(const char *text, int64_t *ms)
 
 static const char *why_no_time(const char *text, int64_t *ms)
 {
-    return read_time_of_day(text, ms) ? NULL : "give a time of day in UTC, such as \"02:00\"";
+    return read_time_of_day(text, ms) ? NULL : "specify a time of day in UTC, such as \"02:00\"";
 }
 
 static bool refuses(
@@ -51,7 +50,7 @@ static bool refuses(
     const struct node *node = tree_child(section, key);
 
     if (why != NULL) {
-        problem_error(problems, node, "\"%s\" is not right; %s", node->text, why);
+        problem_error(problems, node, "\"%s\" is not valid; %s", node->text, why);
     }
     return why != NULL;
 }
@@ -66,7 +65,8 @@ void backup_settle(struct conf_dynamic *dynamic, struct problems *problems)
     if (backup->stanza == NULL) {
         if (section != NULL && section->count > 0) {
             problem_warning(
-                problems, section, "makes no backups without a stanza; give one, such as ha");
+                problems, section,
+                "no backups are taken without a stanza; specify one, such as ha");
         }
         return;
     }

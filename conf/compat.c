@@ -13,7 +13,7 @@ static void add_field(
     const char *field = name->key != NULL ? name->key : name->text;
 
     if (strpbrk(field, "():") != NULL || (other != NULL && strchr(other, ')') != NULL)) {
-        problem_error(problems, name, "\"%s\" is no field of a log line", field);
+        problem_error(problems, name, "\"%s\" is not a log field", field);
         return;
     }
     text_addf(format, "%%(%s%s%s)s", field, other == NULL ? "" : ":", other == NULL ? "" : other);
@@ -24,7 +24,7 @@ static void add_item(struct text *format, const struct node *item, struct proble
 {
     if (item->kind != NODE_MAP) {
         if (node_text(item) == NULL) {
-            problem_error(problems, item, "%s is no field", node_kind_text(item->kind));
+            problem_error(problems, item, "%s is not a field", node_kind_text(item->kind));
         } else {
             add_field(format, item, NULL, problems);
         }
@@ -32,7 +32,7 @@ static void add_item(struct text *format, const struct node *item, struct proble
     }
     for (const struct node *at = item->first; at != NULL; at = at->next) {
         if (node_text(at) == NULL) {
-            problem_error(problems, at, "%s is no name of a field", node_kind_text(at->kind));
+            problem_error(problems, at, "%s is not a field name", node_kind_text(at->kind));
         } else {
             add_field(format, at, at->text, problems);
         }
@@ -51,7 +51,7 @@ const char *compat_log_format(
     if (!is_json) {
         problem_warning(
             problems, fields,
-            "is ignored, because a list of fields needs type: json; the usual format is used");
+            "is ignored, because a list of fields requires type: json; the default format is used");
         return NULL;
     }
     text_init(&format, buffer, sizeof buffer);
@@ -100,7 +100,7 @@ const char *compat_ciphers(const struct node *ciphers, struct problems *problems
     /* Whoever gives a list of OpenSSL wants weak ciphers out: so they are. */
     problem_warning(
         problems, ciphers,
-        "is a list of OpenSSL, which stands for TLS 1.2 and later with strong ciphers here; give a "
-        "priority string of GnuTLS to choose them");
+        "is an OpenSSL cipher list, which is treated as TLS 1.2 or later with strong ciphers; to "
+        "choose the ciphers, specify a GnuTLS priority string");
     return "SECURE128:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
 }

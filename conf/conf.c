@@ -29,8 +29,8 @@
 /* Patroni's marker in pg_stat_replication for "no synchronous standby". */
 #define RESERVED_NAME "__patroni_strict_sync_replica_placeholder__"
 
-static const char unknown[] = "is ignored, because there is no such setting; parameters of "
-                              "PostgreSQL belong into postgresql.parameters";
+static const char unknown[] = "is ignored, because there is no such setting; PostgreSQL parameters "
+                              "belong in postgresql.parameters";
 
 static bool is_dcs_section(const char *path)
 {
@@ -64,8 +64,8 @@ static const char *why_local(const void *owner, const struct node *node, const c
     if (is_dcs_section(path)) {
         return tree_get(conf->root, "raft") != NULL
                    ? "is ignored, because pgbaton uses no external store; remove this section"
-                   : "is ignored, because pgbaton uses no external store; write a section raft: "
-                     "in its place, with self_addr, partner_addrs, data_dir and password";
+                   : "is ignored, because pgbaton uses no external store; replace it with a raft: "
+                     "section that has self_addr, partner_addrs, data_dir and password";
     }
     misplaced = conf_why_misplaced(node);
     if (misplaced != NULL) {
@@ -108,7 +108,7 @@ static void check_required_text(
     struct problems *problems)
 {
     if (value == NULL || value[0] == '\0') {
-        problem_missing(problems, file, "%s: missing; give one such as %s", path, example);
+        problem_missing(problems, file, "%s: missing; specify a value such as %s", path, example);
     }
 }
 
@@ -128,18 +128,16 @@ static void check_name(
     const struct conf *conf, const char *path, const char *value, const char *forbidden,
     const char *odd, struct problems *problems)
 {
-    static const char format[] = "\"%s\" cannot be a name; use letters, digits and - _ .";
+    static const char format[] = "\"%s\" is not a valid name; use letters, digits and - _ .";
     const struct node *node = tree_get(conf->root, path);
 
     if (value == NULL) {
         return;
     }
     if (strlen(value) >= CONF_NAME_MAX) {
-        problem_error(problems, node, "too long; give at most %d bytes", CONF_NAME_MAX - 1);
+        problem_error(problems, node, "too long; the limit is %d bytes", CONF_NAME_MAX - 1);
     } else if (text_equal(value, RESERVED_NAME)) {
-        problem_error(
-            problems, node, "\"%s\" cannot be a name; it is reserved, so choose another one",
-            value);
+        problem_error(problems, node, "\"%s\" is a reserved name; choose another one", value);
     } else if (strpbrk(value, forbidden) != NULL) {
         problem_error(problems, node, format, value);
     } else if (strpbrk(value, odd) != NULL || has_control(value)) {
@@ -166,18 +164,18 @@ static void check_reachable(
 
     if (strlen(address->host) > CONF_REACHABLE_HOST_MAX) {
         problem_error(
-            problems, node, "the name of the host is longer than %d bytes; give its address",
+            problems, node, "the host name is longer than %d bytes; specify the IP address instead",
             CONF_REACHABLE_HOST_MAX);
     }
     if (value_is_wildcard(address->host)) {
         problem_error(
             problems, node,
-            "\"%s\" is not an address for connections; give the one that the other nodes "
-            "use for this one",
+            "\"%s\" is not an address that can be connected to; specify the address at which the "
+            "other nodes reach this node",
             address->host);
     } else if (value_is_loopback(address->host) && !conf_is_on_one_machine(conf)) {
-        static const char format[] =
-            "\"%s\" is not reachable from other nodes; give the address that they use for this one";
+        static const char format[] = "\"%s\" is not reachable from other nodes; specify the "
+                                     "address at which they reach this node";
 
         if (check == CONF_CHECK_STRICT) {
             problem_error(problems, node, format, address->host);
@@ -213,8 +211,8 @@ static void check_listen(const struct conf *conf, struct problems *problems)
         !value_is_loopback(connect->host)) {
         problem_mistake(
             problems, tree_get(conf->root, "postgresql.listen"),
-            "\"%s\" takes no connections at %s, the connect_address; give \"0.0.0.0:%u\", or "
-            "another port if a proxy passes them on",
+            "\"%s\" does not accept connections to %s, the connect_address; specify "
+            "\"0.0.0.0:%u\", or a different port if a proxy forwards the connections",
             listen->host, connect->host, listen->port);
     }
 }
@@ -248,8 +246,8 @@ static void check_listeners(const struct conf *conf, struct problems *problems)
             if (collide(listeners[i].address, listeners[j].address)) {
                 problem_error(
                     problems, tree_get(conf->root, listeners[j].path),
-                    "port %u is also that of %s; give another", listeners[j].address->port,
-                    listeners[i].path);
+                    "port %u is also used by %s; specify a different port",
+                    listeners[j].address->port, listeners[i].path);
             }
         }
     }
@@ -286,10 +284,9 @@ static void check_vip(const struct conf *conf, struct problems *problems)
         if (!value_network(node_text(at), address, sizeof address, &bits)) {
             problem_error(
                 problems, at,
-                "is not right; give an address and the length of its network, such "
-                "as 10.0.0.100/24");
+                "is not valid; specify an address with its prefix length, such as 10.0.0.100/24");
         } else if (is_a_nodes(conf, address)) {
-            problem_error(problems, at, "belongs to a node; give an address that none has");
+            problem_error(problems, at, "is the address of a node; specify an unused address");
         } else if (
             !value_is_wildcard(listen) ||
             (strchr(address, ':') != NULL && text_equal(listen, "0.0.0.0"))) {
@@ -299,7 +296,7 @@ static void check_vip(const struct conf *conf, struct problems *problems)
     if (is_deaf && !conf->witness) {
         problem_error(
             problems, tree_get(conf->root, "postgresql.listen"),
-            "with vip PostgreSQL has to listen everywhere; give \"*:%u\"",
+            "with vip, PostgreSQL must listen on all addresses; specify \"*:%u\"",
             conf->postgresql.listen.port);
     }
 }
@@ -320,7 +317,8 @@ static void check_apart(const struct conf *conf, struct problems *problems)
         problem_error(
             problems, tree_get(conf->root, "raft.data_dir"),
             "is inside postgresql.data_dir, which a clone empties, so this node is never rewound "
-            "or cloned by itself; give a directory outside, such as /var/lib/" PRODUCT_NAME);
+            "or cloned automatically; specify a directory outside it, such as "
+            "/var/lib/" PRODUCT_NAME);
     }
 }
 
@@ -328,7 +326,7 @@ static void check_databases(const struct node *databases, struct problems *probl
 {
     if (databases->count > CONF_DATABASES_MAX) {
         problem_error(
-            problems, databases, "has more than %d items; \"*\" stands for all other databases",
+            problems, databases, "has more than %d items; use \"*\" for all other databases",
             CONF_DATABASES_MAX);
     }
     for (const struct node *at = databases->first; at != NULL; at = at->next) {
@@ -339,14 +337,14 @@ static void check_databases(const struct node *databases, struct problems *probl
             strlen(at->key) + strlen(options) >= CONF_DATABASE_SIZE) {
             problem_error(
                 problems, at,
-                "is not right; give PgBouncer's options of one database in one line, "
-                "such as pool_size=50, and with the name at most %d bytes",
+                "is not valid; specify the PgBouncer options of one database on one line, such as "
+                "pool_size=50, with at most %d bytes including the name",
                 CONF_DATABASE_SIZE - 1);
         } else if (at->key[strspn(at->key, CONF_DATABASE_LETTERS)] != '\0') {
             problem_mistake(
                 problems, at,
-                "is left out, because PgBouncer reads only names of letters, digits and _ . -; "
-                "let \"*\" stand for it, or give it another name with the option dbname='NAME'");
+                "is skipped, because PgBouncer accepts only letters, digits and _ . - in a name; "
+                "cover it with \"*\", or use an alias with the option dbname='NAME'");
         }
     }
 }
@@ -358,12 +356,12 @@ static void check_pgbouncer(const struct conf *conf, struct problems *problems)
     if (pgbouncer->databases_file != NULL && pgbouncer->hosts == NULL) {
         problem_error(
             problems, tree_get(conf->root, "pgbouncer.databases_file"),
-            "needs pgbouncer.hosts; give the directory of PgBouncer's Unix socket, such "
+            "requires pgbouncer.hosts; specify the directory of PgBouncer's Unix socket, such "
             "as " LAYOUT_SOCKETS);
     }
     if (pgbouncer->hosts != NULL && pgbouncer->hosts->count > CONF_POOLERS_MAX) {
         problem_error(
-            problems, pgbouncer->hosts, "has more than %d items; give fewer", CONF_POOLERS_MAX);
+            problems, pgbouncer->hosts, "has more than %d items; remove some", CONF_POOLERS_MAX);
     }
     if (pgbouncer->databases != NULL) {
         check_databases(pgbouncer->databases, problems);
@@ -401,7 +399,8 @@ static void check_moves(const struct conf *conf, struct problems *problems)
 
         if (!value_address(at->key, 0, &address) || node_text(at) == NULL ||
             !value_address(node_text(at), 0, &address)) {
-            problem_error(problems, at, "is not right; give \"old host:port\": \"new host:port\"");
+            problem_error(
+                problems, at, "is not valid; specify \"old host:port\": \"new host:port\"");
         }
     }
 }
@@ -430,12 +429,12 @@ static const char *why_guessable(const char *password)
         distinct += memchr(password, password[i], i) == NULL ? 1 : 0;
     }
     if (strncmp(password, "change", strlen("change")) == 0) {
-        return "is that of the sample, which everybody knows";
+        return "is the publicly known sample password";
     }
     if (length < RAFT_PASSWORD_LEAST) {
         return "is too short";
     }
-    return distinct < RAFT_PASSWORD_LEAST / 2 ? "repeats a few characters" : NULL;
+    return distinct < RAFT_PASSWORD_LEAST / 2 ? "has too few different characters" : NULL;
 }
 
 static void check_raft_password(const struct conf *conf, struct problems *problems)
@@ -445,9 +444,10 @@ static void check_raft_password(const struct conf *conf, struct problems *proble
     if (why != NULL) {
         problem_error(
             problems, tree_get(conf->root, "raft.password"),
-            "%s, so somebody who records one connection between the nodes could guess it; give a "
-            "random text of %d characters at least, the same on every node, such as \"openssl rand "
-            "-hex 16\" prints; in a running cluster, change it node by node with raft.old_password",
+            "%s, so an attacker who records one connection between the nodes could guess it; use "
+            "the same random string of at least %d characters on every node, for example from "
+            "\"openssl rand -hex 16\"; in a running cluster, change it node by node with "
+            "raft.old_password",
             why, RAFT_PASSWORD_LEAST);
     }
 }
@@ -461,7 +461,7 @@ static void check_raft(
         /* A value that was refused has been reported; it is not missing. */
         if (tree_get(conf->root, "raft.self_addr") == NULL) {
             problem_missing(
-                problems, file, "raft.self_addr: missing; give one such as 10.0.0.1:2222");
+                problems, file, "raft.self_addr: missing; specify a value such as 10.0.0.1:2222");
         }
     } else {
         check_reachable(conf, "raft.self_addr", &raft->self_addr, check, problems);
@@ -471,7 +471,8 @@ static void check_raft(
     if (raft->certfile != NULL && (raft->keyfile == NULL || raft->cafile == NULL)) {
         problem_error(
             problems, tree_get(conf->root, "raft.certfile"),
-            "needs raft.keyfile and raft.cafile beside it, for both sides to know each other");
+            "also requires raft.keyfile and raft.cafile, so that the nodes can authenticate each "
+            "other");
     }
     if (raft->certfile != NULL && raft->password != NULL) {
         problem_warning(
@@ -482,8 +483,8 @@ static void check_raft(
     if (raft->password == NULL && raft->certfile == NULL && !raft->insecure) {
         problem_missing(
             problems, file,
-            "raft.password: missing; give the same long random text on every node, or certfile, "
-            "keyfile and cafile (for experiments, insecure: true works without them)");
+            "raft.password: missing; specify the same long random string on every node, or "
+            "certfile, keyfile and cafile (for experiments, insecure: true works without them)");
     }
 }
 
@@ -495,7 +496,8 @@ static void check_headers(const struct node *headers, struct problems *problems)
                                       at->key[0] == '\0' || strpbrk(at->key, ": \t\r\n") != NULL)) {
             problem_mistake(
                 problems, at,
-                "is not sent; give a name without blanks or colons, and a text of one line");
+                "is not sent; a header needs a name without spaces or colons, and a single-line "
+                "value");
         }
     }
 }
@@ -506,11 +508,13 @@ static void check_restapi(
     const struct conf_restapi *restapi = &conf->restapi;
 
     if (tree_get(conf->root, "restapi.listen") == NULL) {
-        problem_missing(problems, file, "restapi.listen: missing; give one such as 0.0.0.0:8008");
+        problem_missing(
+            problems, file, "restapi.listen: missing; specify a value such as 0.0.0.0:8008");
     }
     if (tree_get(conf->root, "restapi.connect_address") == NULL) {
         problem_missing(
-            problems, file, "restapi.connect_address: missing; give one such as 10.0.0.1:8008");
+            problems, file,
+            "restapi.connect_address: missing; specify a value such as 10.0.0.1:8008");
     }
     check_reachable(conf, "restapi.connect_address", &restapi->connect_address, check, problems);
     check_headers(restapi->http_extra_headers, problems);
@@ -519,12 +523,12 @@ static void check_restapi(
         (restapi->certfile == NULL || restapi->cafile == NULL)) {
         problem_error(
             problems, tree_get(conf->root, "restapi.verify_client"),
-            "needs restapi.certfile and restapi.cafile to check certificates against");
+            "requires restapi.certfile, and restapi.cafile to verify client certificates");
     }
     if ((restapi->authentication.username == NULL) != (restapi->authentication.password == NULL)) {
         problem_error(
             problems, tree_get(conf->root, "restapi.authentication"),
-            "only one of username and password is given; give both or none");
+            "only one of username and password is set; specify both or neither");
     }
 }
 
@@ -568,7 +572,8 @@ static void check_role_names(
 
     while (names != NULL && option->kind != ROLE_OPTION_PLAIN && role_next_name(&names, name)) {
         if (text_equal(name, user->key)) {
-            problem_error(problems, node, "no role can be a member of itself; leave this out");
+            problem_error(
+                problems, node, "a role cannot be a member of itself; remove this option");
         } else if (!may_have_role(conf, name)) {
             problem_error(
                 problems, node,
@@ -589,21 +594,21 @@ static void check_role_option(
     if (node_text(node) == NULL || !role_option_read(node->text, &option)) {
         problem_error(
             problems, node,
-            "\"%s\" is not an option of CREATE ROLE; give one such as createdb or valid until "
+            "\"%s\" is not an option of CREATE ROLE; specify one such as createdb or valid until "
             "'2030-01-01'",
             node_text(node) == NULL ? node_kind_text(node->kind) : node->text);
         return;
     }
     if (locks_out(&option) && is_own_role(conf, user->key)) {
         problem_error(
-            problems, node, "would lock out the daemon, which logs in as \"%s\"; leave it out",
+            problems, node, "would lock out the daemon, which logs in as \"%s\"; remove it",
             user->key);
     }
     for (const struct node *at = tree_child(user, "options")->first; at != node; at = at->next) {
         if (option.kind == ROLE_OPTION_PLAIN && node_text(at) != NULL &&
             role_option_read(at->text, &other) && text_equal(other.subject, option.subject)) {
             problem_error(
-                problems, node, "PostgreSQL takes only one such option, and there is \"%s\" too",
+                problems, node, "conflicts with \"%s\"; PostgreSQL accepts only one such option",
                 at->text);
         }
     }
@@ -616,7 +621,7 @@ static void check_user_keys(const struct node *user, struct problems *problems)
     for (const struct node *at = user->first; at != NULL; at = at->next) {
         if (!text_equal(at->key, "password") && !text_equal(at->key, "options")) {
             problem_warning(
-                problems, at, "is ignored, because a user has only password and options");
+                problems, at, "is ignored, because a user can have only password and options");
         }
     }
 }
@@ -633,7 +638,8 @@ static void check_users(const struct conf *conf, struct problems *problems)
         }
         if (at->kind != NODE_MAP || (options != NULL && options->kind != NODE_LIST)) {
             problem_error(
-                problems, at, "is not a user; give a map of password: text and options: list");
+                problems, at,
+                "is not a valid user; specify a map with password: text and options: list");
             continue;
         }
         check_user_keys(at, problems);
@@ -654,7 +660,7 @@ static void check_bootstrap(const struct conf *conf, struct problems *problems)
         node_text(tree_get(bootstrap->custom, "command")) == NULL) {
         problem_error(
             problems, tree_get(conf->root, "bootstrap.method"),
-            "names \"%s\", but bootstrap.%s has no command; give one", bootstrap->method,
+            "is \"%s\", but bootstrap.%s has no command; specify one", bootstrap->method,
             bootstrap->method);
     }
 }
@@ -695,7 +701,7 @@ static void check_postgresql_section(
         if (!text_equal(at->text, "basebackup") &&
             node_text(tree_get(tree_child(postgresql->root, at->text), "command")) == NULL) {
             problem_error(
-                problems, at, "\"%s\" has no command; give one in postgresql.%s", at->text,
+                problems, at, "\"%s\" has no command; specify one in postgresql.%s", at->text,
                 at->text);
         }
     }
@@ -717,7 +723,7 @@ static void check_postgresql(
     for (size_t i = 0; i < ARRAY_SIZE(required); i++) {
         if (!is_given(conf, required[i].path)) {
             problem_missing(
-                problems, file, "%s: missing; give one such as %s", required[i].path,
+                problems, file, "%s: missing; specify a value such as %s", required[i].path,
                 required[i].example);
         }
     }
@@ -738,7 +744,8 @@ static void check_site(const struct conf *conf, struct problems *problems)
     if (conf->site != NULL && (strlen(conf->site) >= CONF_NAME_MAX || has_control(conf->site))) {
         problem_error(
             problems, tree_get(conf->root, "site"),
-            "must be one line of 1 to %d bytes, such as dc1; until then this node has no site",
+            "must be one line of 1 to %d bytes, such as dc1; this node has no site until that is "
+            "fixed",
             CONF_NAME_MAX - 1);
     }
 }
@@ -755,7 +762,7 @@ static void check_extras(struct conf *conf, struct problems *problems)
         conf->vip = NULL;
         problem_warning(
             problems, tree_get(conf->root, "vip"),
-            "is left out until the problem in the message before this one is corrected");
+            "is ignored until the problem in the previous message is fixed");
     }
     errors = problems->error_count;
     check_pgbouncer(conf, problems);
@@ -763,7 +770,7 @@ static void check_extras(struct conf *conf, struct problems *problems)
         conf->pgbouncer.hosts = NULL;
         problem_warning(
             problems, tree_get(conf->root, "pgbouncer"),
-            "is left out until the problem in the message before this one is corrected");
+            "is ignored until the problem in the previous message is fixed");
     }
     errors = problems->error_count;
     check_site(conf, problems);
@@ -794,7 +801,7 @@ static void check(
     } else if (is_given(conf, "postgresql")) {
         problem_error(
             problems, tree_get(conf->root, "postgresql"),
-            "a witness runs no PostgreSQL; remove this section, or remove witness: true");
+            "a witness does not run PostgreSQL; remove this section, or remove witness: true");
     }
 }
 
@@ -808,14 +815,15 @@ static void settle_priority(
     if (*priority > INT32_MAX || *priority < INT32_MIN) {
         *priority = *priority > 0 ? INT32_MAX : INT32_MIN;
         problem_warning(
-            problems, tree_get(conf->root, priority_key), "counts as %lld", (long long)*priority);
+            problems, tree_get(conf->root, priority_key), "is treated as %lld",
+            (long long)*priority);
     }
     if (flag == NULL) {
         *is_out = *priority <= 0;
         return;
     }
     if (is_given(conf, priority_key) && *is_out != (*priority <= 0)) {
-        problem_warning(problems, flag, "contradicts %s and wins", priority_key);
+        problem_warning(problems, flag, "contradicts %s and overrides it", priority_key);
         *priority = 1;
     }
     if (*is_out) {
@@ -836,7 +844,7 @@ static void check_tag_names(const struct node *tags, struct problems *problems)
         tree_path(at, path);
         if (at->key != NULL && conf_table_find(table, path) == NULL &&
             conf_hint(&table, 1, at, path, hint)[0] != '\0') {
-            problem_warning(problems, at, "is a tag without any effect%s", hint);
+            problem_warning(problems, at, "is a tag that has no effect%s", hint);
         }
     }
 }
@@ -889,8 +897,7 @@ static void split_login(
         return;
     }
     if (colon == NULL || colon == joined || colon[1] == '\0') {
-        problem_error(
-            problems, tree_get(conf->root, key), "should be a name, a colon and a password");
+        problem_error(problems, tree_get(conf->root, key), "must have the form username:password");
         return;
     }
     login->username = tree_text_n(tree, joined, (size_t)(colon - joined));
@@ -974,8 +981,8 @@ static void replace_loopback(struct conf *conf, struct problems *problems)
     }
     problem_warning(
         problems, tree_get(conf->root, "restapi.connect_address"),
-        "\"%s\" is not reachable from other nodes, so \"%s\" of raft.self_addr is used; write that "
-        "here%s",
+        "\"%s\" is not reachable from other nodes, so \"%s\" from raft.self_addr is used instead; "
+        "specify that address here%s",
         api->host, raft->self_addr.host, is_closed ? ", and add it to restapi.listen" : "");
     text_copy_cut(api->host, sizeof api->host, raft->self_addr.host);
 }
@@ -988,8 +995,8 @@ static void check_first_settings(
     if (mask != NULL) {
         problem_error(
             problems, mask,
-            MASK_STARS " masks a secret; specify the real value, which `sudo pgbatonctl "
-                       "show-config` shows on a node of the cluster that it comes from");
+            MASK_STARS " is a masked secret; specify the real value, which `sudo pgbatonctl "
+                       "show-config` shows on a node of the original cluster");
     }
     check_bootstrap(conf, problems);
     if (conf->bootstrap.dcs != NULL) {
@@ -1008,8 +1015,8 @@ void conf_check_new(const struct conf *conf, struct tree *tree, struct problems 
     if (conf->raft.partner_addrs.count == 0 && conf->raft.self_addr.host[0] != '\0') {
         problem_warning(
             problems, tree_get(conf->root, "raft.self_addr"),
-            "there is no raft.partner_addrs, so with empty disks this node makes a cluster of its "
-            "own; list the other nodes if it is to be one of several");
+            "raft.partner_addrs is not set, so this node forms a cluster of its own if its disks "
+            "are empty; list the other nodes if it belongs to a larger cluster");
     }
     check_first_settings(conf, tree, problems);
 }
@@ -1135,7 +1142,8 @@ void conf_postgresql_read(
 
     *postgresql = (struct conf_postgresql){.root = NULL};
     if (local != NULL && local->kind != NODE_MAP) {
-        problem_error(problems, local, "%s is not right; give a map", node_kind_text(local->kind));
+        problem_error(
+            problems, local, "%s is not valid; specify a map", node_kind_text(local->kind));
         local = NULL;
     }
     section = effective(tree, local, dynamic_postgresql);

@@ -26,7 +26,7 @@
 #define CONF_SLOTS_MAX    256
 #define CONF_POOLERS_MAX  16
 
-#define CONF_TOO_MANY_PARTNERS "more than %d addresses beside that of this node; give fewer"
+#define CONF_TOO_MANY_PARTNERS "more than %d addresses besides this node's own; remove some"
 
 /* For the databases of a PgBouncer: how many, and the bytes of the name and the options of one. */
 #define CONF_DATABASES_MAX 100

@@ -11,8 +11,8 @@
 #include "conf/pgparams.h"
 #include "conf/read.h"
 
-static const char unknown[] = "unknown setting; it is kept, but it has no effect; parameters of "
-                              "PostgreSQL belong into postgresql.parameters";
+static const char unknown[] = "unknown setting; it is kept, but has no effect; PostgreSQL "
+                              "parameters belong in postgresql.parameters";
 
 static const char *why_dynamic(const void *owner, const struct node *node, const char *path)
 {
@@ -27,11 +27,11 @@ static const char *why_postgresql(const void *owner, const struct node *node, co
 {
     (void)owner;
     if (conf_table_match(conf_table(CONF_TABLE_POSTGRESQL_LOCAL), path) != CONF_MATCH_NONE) {
-        return "has no effect here, because it differs from node to node; put it into the "
-               "settings file of each node";
+        return "has no effect here, because it is specific to each node; set it in the settings "
+               "file of each node";
     }
     if (conf_table_match(conf_table(CONF_TABLE_DYNAMIC), path) != CONF_MATCH_NONE) {
-        return "has no effect here; put it one level higher, beside the section postgresql";
+        return "has no effect here; move it up one level, next to the postgresql section";
     }
     if (node->kind == NODE_MAP && tree_child(node, "command") != NULL) {
         return NULL; /* A method that makes replicas. */
@@ -71,7 +71,8 @@ static int slot_type(const struct node *node, int otherwise, struct problems *pr
         return CONF_SLOT_LOGICAL;
     }
     problem_error(
-        problems, tree_child(node, "type"), "\"%s\" is not right; give physical or logical", text);
+        problems, tree_child(node, "type"), "\"%s\" is not valid; specify physical or logical",
+        text);
     return -1;
 }
 
@@ -91,7 +92,7 @@ static void check_slot_keys(const struct node *slot, struct problems *problems)
     for (const struct node *at = slot->first; at != NULL; at = at->next) {
         for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
             if (!text_equal(at->key, names[i]) && text_is_near(at->key, names[i])) {
-                problem_warning(problems, at, "has no effect; do you mean \"%s\"?", names[i]);
+                problem_warning(problems, at, "has no effect; did you mean \"%s\"?", names[i]);
             }
         }
     }
@@ -104,18 +105,20 @@ static bool check_slot(
 
     if (!is_slot_name(slot->name)) {
         problem_error(
-            problems, node, "\"%s\" cannot be a slot; use a to z, 0 to 9 and _, at most 63",
+            problems, node,
+            "\"%s\" is not a valid slot name; use at most 63 of the characters a to z, 0 to 9 and "
+            "_",
             slot->name);
         return false;
     }
     if (slot->type == CONF_SLOT_LOGICAL && (slot->database == NULL || slot->plugin == NULL)) {
-        problem_error(problems, node, "a logical slot needs database and plugin; give both");
+        problem_error(problems, node, "a logical slot requires database and plugin; specify both");
         return false;
     }
     if (cluster != NULL && !text_equal(cluster, "primary") && !text_equal(cluster, "standby")) {
         problem_error(
             problems, tree_child(node, "cluster_type"),
-            "\"%s\" is not right; give primary or standby", cluster);
+            "\"%s\" is not valid; specify primary or standby", cluster);
         return false;
     }
     return slot->type >= 0;
@@ -133,7 +136,7 @@ static void read_slot(struct conf_slots *slots, const struct node *node, struct 
             slot.database != NULL && slot.plugin != NULL ? CONF_SLOT_LOGICAL : CONF_SLOT_PHYSICAL,
             problems);
     } else if (!is_falsy(node)) {
-        problem_error(problems, node, "%s is not right; give a map", node_kind_text(node->kind));
+        problem_error(problems, node, "%s is not valid; specify a map", node_kind_text(node->kind));
         return;
     }
     if (!check_slot(&slot, node, problems)) {
@@ -141,8 +144,7 @@ static void read_slot(struct conf_slots *slots, const struct node *node, struct 
     }
     if (slots->count == CONF_SLOTS_MAX) {
         problem_error(
-            problems, node, "\"%s\" is one slot too many; give at most %d", slot.name,
-            CONF_SLOTS_MAX);
+            problems, node, "too many slots at \"%s\"; the limit is %d", slot.name, CONF_SLOTS_MAX);
         return;
     }
     slots->items[slots->count++] = slot;
@@ -176,7 +178,7 @@ static void read_matchers(struct conf_dynamic *dynamic, struct problems *problem
 
         if (at->kind != NODE_MAP) {
             problem_error(
-                problems, at, "%s is not right; give a map of name, type, database, plugin",
+                problems, at, "%s is not valid; specify a map of name, type, database, plugin",
                 node_kind_text(at->kind));
             continue;
         }
@@ -184,7 +186,7 @@ static void read_matchers(struct conf_dynamic *dynamic, struct problems *problem
         fill_slot(&slot, at);
         slot.type = slot_type(at, -1, problems);
         if (slots->count == CONF_SLOTS_MAX) {
-            problem_error(problems, at, "more than %d matchers; give fewer", CONF_SLOTS_MAX);
+            problem_error(problems, at, "more than %d entries; remove some", CONF_SLOTS_MAX);
             return;
         }
         slots->items[slots->count++] = slot;
@@ -215,7 +217,7 @@ static void fill_in(struct conf_dynamic *dynamic, struct problems *problems)
         dynamic->ttl_ms = CONF_TTL_MAX_MS;
         problem_warning(
             problems, tree_get(dynamic->root, "ttl"),
-            "counts as 3600, because no lease is longer than an hour");
+            "is treated as 3600, because a lease lasts at most one hour");
     }
     if (tree_get(dynamic->root, "primary_start_timeout") == NULL &&
         dynamic->master_start_timeout_ms != CONF_UNSET) {
@@ -242,7 +244,7 @@ static void check_hosts(const struct conf_dynamic *dynamic, struct problems *pro
     if (standby->active && standby->host == NULL && standby->restore_command == NULL) {
         problem_error(
             problems, tree_get(dynamic->root, "standby_cluster.port"),
-            "a port alone names nothing to follow; give standby_cluster.host too");
+            "a port alone does not identify a source; specify standby_cluster.host too");
     }
     while (at != NULL && *at != '\0') {
         const size_t length = strcspn(at, ",");
@@ -251,13 +253,14 @@ static void check_hosts(const struct conf_dynamic *dynamic, struct problems *pro
         if (length > 0 && (at[0] == ' ' || at[length - 1] == ' ')) {
             problem_error(
                 problems, tree_get(dynamic->root, "standby_cluster.host"),
-                "PostgreSQL finds no host \"%.*s\"; leave out the blank", (int)length, at);
+                "PostgreSQL cannot resolve the host \"%.*s\"; remove the space", (int)length, at);
             return;
         }
         if (colon != NULL && memchr(colon + 1, ':', length - (size_t)(colon + 1 - at)) == NULL) {
             problem_error(
                 problems, tree_get(dynamic->root, "standby_cluster.host"),
-                "\"%.*s\" has a port; give it in standby_cluster.port", (int)length, at);
+                "\"%.*s\" includes a port; specify the port in standby_cluster.port", (int)length,
+                at);
             return;
         }
         at += length + (at[length] == ',');
@@ -277,7 +280,7 @@ void conf_dynamic_read(
     }
     *dynamic = (struct conf_dynamic){.root = root};
     if (root->kind != NODE_MAP) {
-        problem_error(problems, root, "%s is not right; give a map", node_kind_text(root->kind));
+        problem_error(problems, root, "%s is not valid; specify a map", node_kind_text(root->kind));
         root = &empty_map;
         dynamic->root = root;
     }
@@ -287,7 +290,7 @@ void conf_dynamic_read(
     if (dynamic->pause && dynamic->standby_cluster.active) {
         problem_error(
             problems, tree_get(root, "pause"),
-            "a standby cluster cannot be paused; run resume, or leave out standby_cluster");
+            "a standby cluster cannot be paused; run resume, or remove standby_cluster");
     }
     if (dynamic->synchronous_mode_strict && tree_get(root, "synchronous_mode") == NULL) {
         problem_warning(
@@ -341,12 +344,11 @@ static void refuse_if_meant(
         problem_error(problems, node, "%s", misplaced);
     } else if (meant != NULL) {
         problem_error(
-            problems, node, "there is no such setting; do you mean \"%.*s\"?", length, meant);
+            problems, node, "there is no such setting; did you mean \"%.*s\"?", length, meant);
     } else if (is_written_as_path(table, node->key) || misspelt_is_parameter(node->key)) {
         problem_error(
             problems, node,
-            "there is no such setting; parameters of PostgreSQL belong into "
-            "postgresql.parameters%s",
+            "there is no such setting; PostgreSQL parameters belong in postgresql.parameters%s",
             conf_hint(&table, 1, node, path, hint));
     }
 }
@@ -358,8 +360,8 @@ static const char *refuse_new(const void *owner, const struct node *node, const 
     const char *misplaced = conf_why_misplaced(node);
 
     if (text_equal(path, "bootstrap") || text_equal(path, "dcs")) {
-        misplaced = "is a section of the settings file; give its settings without it, such as "
-                    "synchronous_mode=quorum";
+        misplaced = "is a section of the settings file; specify its settings without this prefix, "
+                    "such as synchronous_mode=quorum";
     }
     if ((node_text(node) != NULL || misplaced != NULL) && is_new(change, path)) {
         refuse_if_meant(conf_table(CONF_TABLE_DYNAMIC), node, path, misplaced, change->problems);
@@ -406,7 +408,7 @@ void conf_dynamic_check_slots(const struct conf_dynamic *dynamic, struct problem
             (level == NULL || !text_equal_nocase(node_text(level), "logical"))) {
             problem_mistake(
                 problems, level != NULL ? level : dynamic->root,
-                "the logical slot \"%s\" needs postgresql.parameters.wal_level: logical",
+                "the logical slot \"%s\" requires postgresql.parameters.wal_level: logical",
                 dynamic->permanent.items[i].name);
         }
     }

@@ -49,7 +49,7 @@ static enum status read_into(
     free(known);
     return tree_full(&tree)
                ? ERR(err, FULL,
-                     "the settings of PostgreSQL are too large; shorten the longest lists, such as "
+                     "the PostgreSQL settings are too large; shorten the longest lists, such as "
                      "parameters or pg_hba, with edit-config or in the settings file of this node")
                : status;
 }

@@ -146,9 +146,11 @@ void env_check_variables(const struct node *variables, struct problems *problems
     for (const struct node *at = variables == NULL ? NULL : variables->first; at != NULL;
          at = at->next) {
         if (at->key[0] == '\0' || strchr(at->key, '=') != NULL || at->text == NULL) {
-            problem_error(problems, at, "is no variable; write NAME: text");
+            problem_error(problems, at, "is not a valid variable; specify NAME: text");
         } else if (text_starts_with(at->key, PATRONI) || text_starts_with(at->key, PGBATON)) {
-            problem_error(problems, at, "stands for a setting; write that setting in this file");
+            problem_error(
+                problems, at,
+                "corresponds to a setting; specify that setting in this file instead");
         }
     }
 }

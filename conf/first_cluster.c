@@ -27,7 +27,7 @@ static void check_role_name(const struct node *node, const char *name, struct pr
          text_equal(name, "none"))) {
         problem_mistake(
             problems, node,
-            "PostgreSQL makes no role \"%s\"; give a name that is not public or none, and does not "
+            "PostgreSQL cannot create a role named \"%s\"; the name must not be public or none, or "
             "begin with pg_",
             name);
     }
@@ -61,8 +61,8 @@ static void check_one_password(
         !text_equal(first->password, second->password)) {
         problem_mistake(
             problems, tree_get(conf->root, path),
-            "the role \"%s\" is given twice, and can have only one password; give the same one, or "
-            "another role",
+            "the role \"%s\" is specified twice, but can have only one password; use the same "
+            "password, or a different role",
             first->username);
     }
 }
@@ -110,8 +110,8 @@ static void check_encryption(const struct conf *conf, struct problems *problems)
     if (line != NULL) {
         problem_mistake(
             problems, node,
-            "with md5 the role \"%s\" cannot log in by the line \"%s\"; give scram-sha-256 here, "
-            "or md5 there",
+            "with md5, the role \"%s\" cannot log in under the rule \"%s\"; specify scram-sha-256 "
+            "here, or md5 in that rule",
             user, line->text);
     }
 }
@@ -127,7 +127,8 @@ static void check_replication_password(const struct conf *conf, struct problems 
         if (line != NULL) {
             problem_mistake(
                 problems, tree_get(conf->root, USERS "replication"),
-                "has no password, so no replica can log in by the line \"%s\"; give one",
+                "has no password, so no replica can log in under the rule \"%s\"; specify a "
+                "password",
                 line->text);
             return;
         }
@@ -159,8 +160,8 @@ static void check_tls(const struct conf *conf, struct problems *problems)
         !has_tls_for(conf, mode)) {
         problem_warning(
             problems, tree_get(conf->root, USERS "replication.sslmode"),
-            "no replica can log in with \"%s\", because the new cluster has no TLS that allows it; "
-            "set the parameters ssl, ssl_cert_file and ssl_key_file",
+            "no replica can log in with \"%s\", because the new cluster lacks the required TLS "
+            "setup; set the parameters ssl, ssl_cert_file and ssl_key_file",
             mode);
     }
 }

@@ -283,21 +283,21 @@ void hba_find_fault(const char *text, struct text *why)
     if (hba_word_has(rule.culprit, '=')) { /* An option is not quoted: it may be a password. */
         text_add(why, "an option is unknown, misplaced, or not valid for this method");
     } else if (rule.fault == HBA_FAULT_TYPE) {
-        blame(&rule, "is no kind of connection; begin with local or host", why);
+        blame(&rule, "is not a connection type; begin with local or host", why);
     } else if (rule.fault == HBA_FAULT_NAME_WITH_MASK) {
-        blame(&rule, "is no address; only a number can have a mask", why);
+        blame(&rule, "is not valid; only an IP address can have a mask", why);
     } else if (rule.fault == HBA_FAULT_NO_MASK) {
         blame(&rule, "needs a mask, such as ", why);
         hba_add_word(why, rule.culprit);
         text_add(why, rule.address.network.is_v4 ? "/32" : "/128");
     } else if (rule.fault == HBA_FAULT_MASK) {
-        blame(&rule, "has a mask that does not fit the address", why);
+        blame(&rule, "has a mask that is not valid for the address", why);
     } else if (rule.fault == HBA_FAULT_METHOD) {
-        blame(&rule, "is no method; give one such as scram-sha-256", why);
+        blame(&rule, "is not an authentication method; use one such as scram-sha-256", why);
     } else if (rule.fault == HBA_FAULT_METHOD_FOR_TYPE) {
-        blame(&rule, "is not valid for this kind of connection", why);
+        blame(&rule, "is not valid for this connection type", why);
     } else if (is_in_method) {
-        text_add(why, "nothing can follow the method but options such as map=x");
+        text_add(why, "only options such as map=x can follow the method");
     } else {
         blame(&rule, "is not valid in this place", why);
     }
@@ -325,7 +325,7 @@ void hba_check_form(const struct node *root, bool is_new, struct problems *probl
             }
             if (why.length > 0) {
                 (is_new ? problem_mistake
-                        : problem_warning)(problems, at, "PostgreSQL refuses this line: %s", fault);
+                        : problem_warning)(problems, at, "PostgreSQL rejects this line: %s", fault);
             }
         }
     }
@@ -398,8 +398,8 @@ static void check_rewind_user(
     }
     problem_warning(
         problems, tree_get(conf->root, "postgresql.authentication"),
-        "\"%s\" has no password, and pg_hba wants one from other nodes, so an old primary cannot "
-        "be rewound; give it a password",
+        "\"%s\" has no password, but pg_hba requires one for connections from other nodes, so a "
+        "former primary cannot be rewound; specify a password",
         postgresql->rewind_user.username);
 }
 
@@ -431,11 +431,12 @@ void hba_check(const struct conf *conf, bool is_new, struct problems *problems)
     if (lines == NULL) {
         problem_notice(
             problems, NULL,
-            "bootstrap.pg_hba: missing, so a new cluster lets no replica in from %s; " HBA_EXAMPLE,
+            "bootstrap.pg_hba: missing, so a new cluster allows no replication connections from "
+            "%s; " HBA_EXAMPLE,
             refused, user, "ADDRESS/32");
     } else {
         problem_warning(
-            problems, lines, "lets no replica in from %s; " HBA_EXAMPLE, refused, user,
-            "ADDRESS/32");
+            problems, lines, "allows no replication connections from %s; " HBA_EXAMPLE, refused,
+            user, "ADDRESS/32");
     }
 }

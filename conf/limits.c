@@ -96,7 +96,7 @@ const char *limits_unit(enum limits_measure measure, size_t count)
     case LIMITS_ITEM_NAME:
         return "bytes in one name";
     case LIMITS_ALL_TEXT:
-        return "bytes in all";
+        return "bytes in total";
     case LIMITS_JSON:
         return "bytes as JSON";
     }

@@ -126,7 +126,7 @@ static void check_node(const struct node *node, const char *path, struct problem
         excess = max == 0 ? NULL : find_excess(node, measure, max);
         if (excess != NULL) {
             problem_mistake(
-                problems, excess, "is too large; give at most %zu %s", max,
+                problems, excess, "is too large; the limit is %zu %s", max,
                 limits_unit(measure, max));
         }
     }

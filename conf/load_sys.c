@@ -56,7 +56,7 @@ static enum status add_text(
         return report(loader, &err);
     }
     if (root->kind != NODE_MAP) {
-        problem_error(loader->problems, root, "settings are a map of names to values");
+        problem_error(loader->problems, root, "the settings must be a map of names to values");
         return STATUS_INVALID;
     }
     if (loader->root == NULL) {
@@ -131,10 +131,10 @@ static void check_mode(struct loader *loader, const char *path)
     }
     is_shielded = is_behind_closed_directory(path);
     (is_writable && !is_shielded ? problem_error : problem_mistake)(
-        loader->problems, &file, "%s%s; use chmod o-rwx",
-        is_writable ? "every user of this machine can change it"
-                    : "has passwords, and every user of this machine can read it",
-        is_shielded ? " once its directory is opened" : "");
+        loader->problems, &file, "%s%s; run chmod o-rwx",
+        is_writable ? "is writable by every user of this machine"
+                    : "contains passwords, and is readable by every user of this machine",
+        is_shielded ? " if its directory becomes accessible" : "");
 }
 
 static enum status add_file(struct loader *loader, const char *path)
@@ -150,7 +150,9 @@ static enum status add_file(struct loader *loader, const char *path)
 
         problem_missing(
             loader->problems, NULL, "%s%s", err.text,
-            is_forbidden ? "; give the file to the user that runs this program, or use sudo" : "");
+            is_forbidden
+                ? "; change the file's owner to the user that runs this program, or use sudo"
+                : "");
         return status;
     }
     status = add_text(loader, text, length, name);
@@ -239,11 +241,11 @@ static enum status parse_branch(
 static const char *why_ignored(const struct env_variable *variable)
 {
     if (env_is_dcs(variable)) {
-        return "is ignored, because pgbaton uses no external store; see the section raft:";
+        return "is ignored, because pgbaton uses no external store; see the raft: section";
     }
     if (env_is_role(variable)) {
-        return "is ignored, because no variable makes a role; give the role, its password and its "
-               "options in bootstrap.users";
+        return "is ignored, because roles cannot be created from environment variables; specify "
+               "the role, its password and its options in bootstrap.users";
     }
     return "is ignored, because there is no such setting";
 }
@@ -269,7 +271,7 @@ static enum status put_variable(struct loader *loader, const struct env_variable
 
         problem_notice(
             loader->problems, variable->name, "%s%s%s%s", why_ignored(variable),
-            near == NULL ? "" : "; do you mean \"PGBATON_", near == NULL ? "" : near,
+            near == NULL ? "" : "; did you mean \"PGBATON_", near == NULL ? "" : near,
             near == NULL ? "" : "\"?");
         return STATUS_OK;
     }
@@ -281,7 +283,7 @@ static enum status put_variable(struct loader *loader, const struct env_variable
         if (is_quoted(variable->value)) {
             problem_notice(
                 loader->problems, variable->name,
-                "has quotes around its value, and they are part of it; leave them out");
+                "has quotes around its value, which become part of the value; remove them");
         }
         /* A password may be the word null. */
         node = key->type == CONF_TYPE_SECRET
@@ -415,8 +417,8 @@ static void complete_paths(struct loader *loader)
         if (value[0] == '~' || value[0] == '$') {
             (paths[i].may_be_odd ? problem_mistake : problem_error)(
                 loader->problems, node,
-                "\"%s\" is no path here, because only a shell knows what \"%c\" stands for; write "
-                "the absolute path",
+                "\"%s\" is not a valid path, because only a shell expands \"%c\"; specify the "
+                "absolute path",
                 value, value[0]);
             continue;
         }
@@ -492,7 +494,7 @@ static enum status load_into(
 
     *file = (struct conf_file){.memory = malloc(memory_bytes)};
     if (file->memory == NULL) {
-        problem_missing(problems, path, "no memory for the settings");
+        problem_missing(problems, path, "out of memory for the settings");
         return STATUS_FULL;
     }
     tree_init(&file->tree, file->memory, memory_bytes);
@@ -569,8 +571,8 @@ static void check_programs(const struct conf_file *file, struct problems *proble
         if (access(path, X_OK) != 0) {
             problem_warning(
                 problems, tree_get(file->root, "postgresql.bin_dir"),
-                "this machine has no program %s; install PostgreSQL, or give the directory that "
-                "has it",
+                "the program %s does not exist on this machine; install PostgreSQL, or specify the "
+                "directory that contains it",
                 path);
             return; /* The others may be where this one is. */
         }

@@ -34,9 +34,9 @@ const char *login_advise(
     if (login_has_wrong_password(error)) {
         text_print(
             advice, LOGIN_ADVICE_SIZE,
-            "run `" CTL_NAME " secrets repair` as root on the primary, which sets the password "
-            "back to postgresql.authentication.%s.password; if that key is wrong here, correct it "
-            "and reload",
+            "run `" CTL_NAME " secrets repair` as root on the primary, which resets the password "
+                             "to postgresql.authentication.%s.password; if that setting is wrong "
+                             "here, fix it and reload",
             section);
     } else {
         text_print(advice, LOGIN_ADVICE_SIZE, "see postgresql.authentication.%s", section);

@@ -78,12 +78,12 @@ void network_check_allowlist(const struct node *list, struct problems *problems)
         if (!is_name(at->text)) {
             problem_mistake(
                 problems, at,
-                "\"%s\" allows nobody; give a host, an address, or a network such as 10.0.0.0/24, "
-                "whose mask is at most 32, or 128 with IPv6",
+                "\"%s\" matches no client; specify a host, an address, or a network such as "
+                "10.0.0.0/24 (prefix length at most 32, or 128 for IPv6)",
                 at->text);
         } else if (++names == LIMITS_ALLOWED_NAMES + 1) {
             problem_mistake(
-                problems, list, "has too many names of hosts; give at most %d, or give networks",
+                problems, list, "has too many host names; specify at most %d, or use networks",
                 LIMITS_ALLOWED_NAMES);
         }
     }

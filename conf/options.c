@@ -117,11 +117,10 @@ void options_check(
         const uint32_t first = problems->count;
 
         if (option.name == NULL) {
-            problem_error(problems, at, "is not an option; give a flag, or one {option: value}");
+            problem_error(problems, at, "is not an option; specify a flag, or one {option: value}");
         } else if (is_short(&option)) {
             problem_mistake(
-                problems, at,
-                "\"%s\" is left out; give the long name of the option, such as verbose",
+                problems, at, "\"%s\" is ignored; use the long name of the option, such as verbose",
                 option.name - option.dashes);
         } else if (is_own(&option, program)) {
             problem_error(
@@ -201,10 +200,11 @@ void options_check_initdb(const struct node *options, struct problems *problems)
         text_add_bytes(&text, option.name, strcspn(option.name, "= "));
         if (text_equal(name, "pwprompt") || text_equal(name, "show")) {
             problem_mistake(
-                problems, at, "with \"%s\" initdb makes no database by itself; remove it", name);
+                problems, at,
+                "with \"%s\", initdb does not create a database unattended; remove it", name);
         } else if (find_meant(name) != NULL) {
             problem_mistake(
-                problems, at, "initdb has no option \"%s\"; do you mean \"%s\"?", name,
+                problems, at, "initdb has no option \"%s\"; did you mean \"%s\"?", name,
                 find_meant(name));
         }
     }

@@ -76,7 +76,7 @@ static bool is_wal_keep(const char *name)
 
 #define BY_LISTEN  "change postgresql.listen in the settings file of each node"
 #define BY_CTL     "use `pgbatonctl switchover` or `pgbatonctl failover`"
-#define NO_TARGETS "only a new cluster has one, in recovery_conf of its bootstrap.method"
+#define NO_TARGETS "it can be set only for a new cluster, in recovery_conf of its bootstrap.method"
 
 /* The parameters that the daemon sets itself, whatever the settings say. */
 static const struct own {
@@ -87,15 +87,15 @@ static const struct own {
     {"port",                      BY_LISTEN                                                       },
     {"data_directory",            "change postgresql.data_dir in the settings file of each node"  },
     {"config_file",               "change postgresql.config_dir in the settings file of each node"},
-    {"cluster_name",              "it is the scope"                                               },
+    {"cluster_name",              "it is always the value of scope"                               },
     {"hot_standby",               "it is always on"                                               },
-    {"restart_after_crash",       "the cluster decides where a primary that crashed goes on"      },
+    {"restart_after_crash",       "the cluster decides which node is the primary after a crash"   },
     {"primary_conninfo",
      "change postgresql.authentication.replication in the settings file of each node"             },
     {"primary_slot_name",         "change postgresql.use_slots"                                   },
     {"promote_trigger_file",      BY_CTL                                                          },
     {"trigger_file",              BY_CTL                                                          },
-    {"standby_mode",              "each node but the primary is a standby"                        },
+    {"standby_mode",              "every node except the primary is a standby"                    },
     {"recovery_target",           NO_TARGETS                                                      },
     {"recovery_target_action",    NO_TARGETS                                                      },
     {"recovery_target_inclusive", NO_TARGETS                                                      },
@@ -170,7 +170,7 @@ static void describe_rule(const struct controlled *rule, char *text, size_t size
 {
     switch (rule->rule) {
     case RULE_COUNT:
-        (void)snprintf(text, size, "a whole number, %lld or more", (long long)rule->least);
+        (void)snprintf(text, size, "an integer of at least %lld", (long long)rule->least);
         return;
     case RULE_BOOL:
         text_copy_cut(text, size, "true or false");
@@ -216,7 +216,7 @@ static void put(struct builder *builder, const char *name, const char *value, bo
     }
     if (pgparams->count == PGPARAMS_MAX) {
         problem_missing(
-            builder->problems, NULL, "postgresql.parameters: more than %d; \"%s\" is left out",
+            builder->problems, NULL, "postgresql.parameters: more than %d; \"%s\" is ignored",
             PGPARAMS_MAX, name);
         return;
     }
@@ -238,7 +238,7 @@ static void put_recovery(struct builder *builder, const char *name, const char *
     } else {
         problem_missing(
             builder->problems, NULL,
-            "postgresql.recovery_conf: too many settings; \"%s\" is left out; move some to "
+            "postgresql.recovery_conf: too many settings; \"%s\" is ignored; move some to "
             "postgresql.parameters",
             name);
     }
@@ -428,8 +428,8 @@ static const char *why_deadly(const struct node *node)
     bool is_on = false;
 
     if (!value_is_parameter(node->key)) {
-        return "is not the name of a parameter, and no configuration file with it can be read; use "
-               "letters, digits and _";
+        return "is not a valid parameter name, and would make the configuration file unreadable; "
+               "use letters, digits and _";
     }
     if (value == NULL) {
         return NULL;
@@ -437,12 +437,12 @@ static const char *why_deadly(const struct node *node)
     if ((text_equal_nocase(node->key, "promote_trigger_file") ||
          text_equal_nocase(node->key, "trigger_file")) &&
         value[0] != '\0') {
-        return "cannot be used, because a file of this name would make a second primary; use "
+        return "cannot be used, because such a trigger file would create a second primary; use "
                "`pgbatonctl switchover` or `pgbatonctl failover`";
     }
     if (text_equal_nocase(node->key, "db_user_namespace") && node_bool(node, &is_on) && is_on) {
-        return "cannot be used, because the daemon and the replicas could not log in any more; "
-               "remove it";
+        return "cannot be used, because the daemon and the replicas could no longer log in; remove "
+               "it";
     }
     return NULL;
 }
@@ -489,7 +489,8 @@ static bool is_users(struct builder *builder, const struct node *node, bool is_r
 
     if (node_text(node) == NULL) {
         if (node->kind != NODE_NULL) {
-            problem_warning(builder->problems, node, "is not a single value, and is left out");
+            problem_warning(
+                builder->problems, node, "is ignored, because it is not a single value");
         }
         return false;
     }
@@ -498,7 +499,7 @@ static bool is_users(struct builder *builder, const struct node *node, bool is_r
         if (is_role_variant) {
             problem_warning(
                 builder->problems, node,
-                "is left out, because it is the same for all roles and nodes");
+                "is ignored, because it must be the same for all roles and nodes");
         }
         return false;
     }
@@ -507,11 +508,11 @@ static bool is_users(struct builder *builder, const struct node *node, bool is_r
     }
     why = why_deadly(node);
     if (why != NULL) {
-        problem_warning(builder->problems, node, "is left out: it %s", why);
+        problem_warning(builder->problems, node, "is ignored: it %s", why);
         return false;
     }
     if (overrules(node) != NULL) {
-        problem_warning(builder->problems, node, "is left out, because the daemon sets it");
+        problem_warning(builder->problems, node, "is ignored, because the daemon sets it");
     }
     return find_own(name) == NULL;
 }
@@ -521,11 +522,11 @@ static void put_before(struct builder *builder, const struct node *node)
     const char *value = value_before(builder, node->key);
 
     if (value == NULL) {
-        problem_warning(builder->problems, node, "is left out, because PostgreSQL refuses it");
+        problem_warning(builder->problems, node, "is ignored, because PostgreSQL rejects it");
         return;
     }
     problem_warning(
-        builder->problems, node, "stays \"%s\", because PostgreSQL refuses \"%s\"", value,
+        builder->problems, node, "remains \"%s\", because PostgreSQL rejects \"%s\"", value,
         canonical(node));
     put(builder, node->key, value, false);
 }
@@ -560,7 +561,7 @@ static void put_sync_names(struct builder *builder)
     }
     if (builder->input->is_synchronous) {
         problem_warning(
-            builder->problems, node, "is left out, because synchronous_mode names the standbys");
+            builder->problems, node, "is ignored, because synchronous_mode chooses the standbys");
     } else if (knows(builder, SYNC_NAMES)) {
         put(builder, SYNC_NAMES, node->text, false);
     } else {
@@ -585,8 +586,8 @@ static void adjust_to_role(struct builder *builder)
             node_bool(&(struct node){.kind = NODE_STRING, .text = feedback}, &is_on) && !is_on) {
             problem_notice(
                 builder->problems, NULL,
-                "hot_standby_feedback is on in spite of the settings, because the copies of "
-                "logical slots need it");
+                "hot_standby_feedback is enabled despite the settings, because the copies of "
+                "logical slots require it");
         }
         put(builder, "hot_standby_feedback", "on", false);
     }
@@ -651,9 +652,9 @@ static void put_recovery_conf(struct builder *builder)
 
     for (const struct node *at = map == NULL ? NULL : map->first; at != NULL; at = at->next) {
         if (overrules(at) != NULL || text_equal_nocase(at->key, SYNC_NAMES)) {
-            problem_warning(builder->problems, at, "is left out, because the daemon sets it");
+            problem_warning(builder->problems, at, "is ignored, because the daemon sets it");
         } else if (why_deadly(at) != NULL) {
-            problem_warning(builder->problems, at, "is left out: it %s", why_deadly(at));
+            problem_warning(builder->problems, at, "is ignored: it %s", why_deadly(at));
         } else if (find_own(at->key) == NULL && node_text(at) != NULL) {
             put_recovery(builder, at->key, canonical(at));
         }
@@ -772,26 +773,26 @@ void pgparams_check_names(
             is_serializable(node_text(at))) {
             problem_warning(
                 problems, at,
-                "counts as \"repeatable read\", because a standby answers no query with "
+                "is treated as \"repeatable read\", because a standby cannot run queries with "
                 "serializable");
         } else if (
             text_equal_nocase(at->key, SYNC_NAMES) && !is_granted(at) &&
             (is_synchronous || !for_primary)) {
             problem_warning(
                 problems, at, "has no effect, because %s",
-                is_synchronous ? "synchronous_mode names the standbys"
+                is_synchronous ? "synchronous_mode chooses the standbys"
                                : "only a primary waits for standbys");
         } else if (is_synchronous && risks_commits(at)) {
             problem_warning(
                 problems, at,
-                "with \"%s\" acknowledged commits can be lost in spite of synchronous_mode; give "
+                "with \"%s\", acknowledged commits can be lost despite synchronous_mode; specify "
                 "\"on\"",
                 at->text);
         } else if (is_sync_setting(at->key)) {
             problem_warning(
                 problems, at,
-                "has no effect here, because it is no parameter of PostgreSQL; put it beside ttl, "
-                "in bootstrap.dcs or with `pgbatonctl edit-config -s`");
+                "has no effect here, because it is not a PostgreSQL parameter; set it at the same "
+                "level as ttl, in bootstrap.dcs or with `pgbatonctl edit-config -s`");
         }
     }
 }
@@ -825,8 +826,8 @@ static void warn_of_surprise(struct problems *problems, const struct node *node)
         /* It takes the socket of its source for a file, and cannot read it. */
         problem_warning(
             problems, node,
-            "pg_rewind fails if the socket is in the data directory, and then a node is copied as "
-            "a whole; give another directory, such as " LAYOUT_SOCKETS);
+            "pg_rewind fails if the socket is in the data directory, and the node then needs a "
+            "full clone; specify another directory, such as " LAYOUT_SOCKETS);
     }
 }
 
@@ -856,7 +857,7 @@ void pgparams_check_change(
         } else if (!is_common && (find_controlled(at->key) != NULL || is_wal_keep(at->key))) {
             problem_error(
                 problems, at,
-                "has no effect here, because it is the same for all roles; put it into "
+                "has no effect here, because it must be the same for all roles; move it to "
                 "postgresql.parameters");
         }
     }
@@ -891,7 +892,8 @@ static void warn_of_low(
         describe_rule(rule, wanted, sizeof wanted);
     }
     problem_warning(
-        problems, node, "\"%s\" is too low, so the default is used; give %s", node->text, wanted);
+        problems, node, "\"%s\" is too low, so the default is used; specify %s", node->text,
+        wanted);
 }
 
 void pgparams_check(const struct node *parameters, struct problems *problems)
@@ -906,7 +908,8 @@ void pgparams_check(const struct node *parameters, struct problems *problems)
         }
         if (at->text == NULL) {
             problem_error(
-                problems, at, "%s is not right; give one text%s", node_kind_text(at->kind),
+                problems, at, "%s is not valid; specify a single string%s",
+                node_kind_text(at->kind),
                 at->kind == NODE_LIST ? ", with commas between its items" : "");
         } else if (is_too_low(at, rule)) {
             warn_of_low(problems, at, rule);
@@ -914,10 +917,10 @@ void pgparams_check(const struct node *parameters, struct problems *problems)
             char wanted[64];
 
             describe_rule(rule, wanted, sizeof wanted);
-            problem_error(problems, at, "\"%s\" is not right; give %s", at->text, wanted);
+            problem_error(problems, at, "\"%s\" is not valid; specify %s", at->text, wanted);
         } else if (is_wal_keep(at->key) && !wal_keep_bytes(at, &bytes)) {
             problem_error(
-                problems, at, "\"%s\" is not right; give at least 16MB or 1 segment", at->text);
+                problems, at, "\"%s\" is not valid; specify at least 16MB or 1 segment", at->text);
         } else if (why_deadly(at) == NULL) {
             warn_of_surprise(problems, at);
         }
@@ -953,8 +956,8 @@ void pgparams_check_local(
         if (pgparams_is_shared(at->key) && !counts_anyway(at, cluster)) {
             problem_warning(
                 problems, at,
-                "has no effect here, because it is the same on all nodes; put it into "
-                "bootstrap.dcs.postgresql.parameters of a new cluster, or change it with "
+                "has no effect here, because it must be the same on all nodes; set it in "
+                "bootstrap.dcs.postgresql.parameters for a new cluster, or change it with "
                 "edit-config");
         } else if (is_all) {
             warn_of_surprise(problems, at);

@@ -149,12 +149,12 @@ static void wrong(const struct reader *reader, const struct conf_key *key, const
 
     if (is_borne(key, text)) {
         problem_warning(
-            reader->problems, node, "0 is too low, so %s is used; give %s", key->fallback,
+            reader->problems, node, "0 is too low, so %s is used; specify %s", key->fallback,
             key->range);
         return;
     }
     problem_error(
-        reader->problems, node, "%s%s%s is not right; give %s%s%s", show ? "\"" : "",
+        reader->problems, node, "%s%s%s is not valid; specify %s%s%s", show ? "\"" : "",
         show ? text : node_kind_text(node->kind), show ? "\"" : "", form,
         is_number_type(key->type) && key->range[0] != '\0' ? ", " : "",
         is_number_type(key->type) || has_words(key) ? key->range : "");
@@ -253,7 +253,8 @@ static bool check_texts(const struct reader *reader, const struct node *list)
     for (const struct node *child = list->first; child != NULL; child = child->next) {
         if (node_text(child) == NULL) {
             problem_error(
-                reader->problems, child, "%s is not right; give text, in quotes if it has a colon",
+                reader->problems, child,
+                "%s is not valid; specify text, in quotes if it contains a colon",
                 node_kind_text(child->kind));
             ok = false;
         }
@@ -274,7 +275,7 @@ static void store_addresses(
         if (child->text == NULL ||
             !value_address(child->text, default_port(key), &field->items[field->count])) {
             problem_error(
-                reader->problems, child, "\"%s\" is not right; give host:port",
+                reader->problems, child, "\"%s\" is not valid; specify host:port",
                 child->text == NULL ? node_kind_text(child->kind) : child->text);
         } else {
             field->count++;
@@ -371,12 +372,11 @@ static void check_filled_in(
     }
     if (key->type == CONF_TYPE_TEXT) {
         problem_mistake(
-            reader->problems, node,
-            "\"%s\" is a variable that nobody has filled in; write its value", node->text);
+            reader->problems, node, "\"%s\" is an unexpanded variable; replace it with its value",
+            node->text);
     } else if (key->type == CONF_TYPE_SECRET) {
         problem_warning(
-            reader->problems, node,
-            "looks like a variable that nobody has filled in; it is used as it stands there");
+            reader->problems, node, "looks like an unexpanded variable; it is used literally");
     }
 }
 
@@ -394,8 +394,8 @@ static void check_one_line(
         strpbrk(node->text, "\r\n") != NULL) {
         (is_login || key->type == CONF_TYPE_TEXT ? problem_mistake : problem_warning)(
             reader->problems, node,
-            "has a line break, which is part of the value; write it in one line, or after |- in "
-            "place of |");
+            "contains a line break, which is part of the value; write it on one line, or use |- "
+            "instead of |");
     }
 }
 
@@ -419,7 +419,7 @@ static void read_key(
     } else if (node->text == NULL && text_equal(key->path, "site")) {
         /* Up to 0.2.0 a file could have such a section for other programs. */
         problem_warning(
-            reader->problems, node, "is ignored, because %s is not the name of a site",
+            reader->problems, node, "is ignored, because %s is not a site name",
             node_kind_text(node->kind));
     } else if (node->text == NULL || !store_scalar(reader, key, node, node->text)) {
         wrong(reader, key, node);
@@ -521,12 +521,11 @@ const char *conf_why_misplaced(const struct node *node)
         const char *why;
     } homes[] = {
         {CONF_TABLE_LOCAL,
-         "has no effect here; put it at the top level of the settings file, without indentation"},
-        {CONF_TABLE_DYNAMIC,
-         "is ignored here, because it is cluster-wide; put it into bootstrap.dcs of a new "
-         "cluster, or change it with edit-config"                                               },
-        {CONF_TABLE_POSTGRESQL_LOCAL, "has no effect here; put it into the section postgresql"  },
-        {CONF_TABLE_POSTGRESQL_BOTH,  "has no effect here; put it into the section postgresql"  },
+         "has no effect here; move it to the top level of the settings file, without indentation"},
+        {CONF_TABLE_DYNAMIC, "is ignored here, because it is cluster-wide; set it in bootstrap.dcs "
+         "for a new cluster, or change it with edit-config"                                                                     },
+        {CONF_TABLE_POSTGRESQL_LOCAL,                  "has no effect here; move it to the postgresql section"},
+        {CONF_TABLE_POSTGRESQL_BOTH,                  "has no effect here; move it to the postgresql section"                                                                      },
     };
     char path[TREE_PATH_MAX];
 
@@ -540,7 +539,7 @@ const char *conf_why_misplaced(const struct node *node)
     if (is_shared_section(node->parent) && strchr(node->key, '.') == NULL) {
         (void)snprintf(path, sizeof path, "bootstrap.%s", node->key);
         if (conf_table_match(conf_table(CONF_TABLE_LOCAL), path) != CONF_MATCH_NONE) {
-            return "has no effect here; put it into the section bootstrap";
+            return "has no effect here; move it to the bootstrap section";
         }
     }
     return NULL;
@@ -573,7 +572,7 @@ const char *conf_hint(
 
     hint[0] = '\0';
     if (strchr(node->key, '.') != NULL) { /* As the documentation and our own lines name it. */
-        (void)snprintf(hint, CONF_HINT_SIZE, "; write a section for each part before a dot");
+        (void)snprintf(hint, CONF_HINT_SIZE, "; use nested sections instead of dots");
         return hint;
     }
     if (strlen(&path[above]) < HINT_LETTERS_LEAST || conf_why_misplaced(node) != NULL) {
@@ -583,7 +582,7 @@ const char *conf_hint(
         const char *deeper = find_deeper(tables[i], path, above);
 
         if (deeper != NULL) {
-            (void)snprintf(hint, CONF_HINT_SIZE, "; do you mean \"%s\"?", deeper);
+            (void)snprintf(hint, CONF_HINT_SIZE, "; did you mean \"%s\"?", deeper);
             return hint;
         }
     }
@@ -598,7 +597,7 @@ const char *conf_hint(
             text_copy_cut(known, sizeof known, &name[above]);
             known[strcspn(known, ".")] = '\0';
             if (strlen(known) >= HINT_LETTERS_LEAST && text_is_near(&path[above], known)) {
-                (void)snprintf(hint, CONF_HINT_SIZE, "; do you mean \"%s\"?", known);
+                (void)snprintf(hint, CONF_HINT_SIZE, "; did you mean \"%s\"?", known);
                 return hint;
             }
         }
@@ -635,7 +634,7 @@ void conf_read_unknown(
                 const uint32_t first = problems->count;
 
                 problem_error(
-                    problems, node, "%s is not right; give a map", node_kind_text(node->kind));
+                    problems, node, "%s is not valid; specify a map", node_kind_text(node->kind));
                 soften(root, path + above, problems, first);
                 walk.skip = true;
             }

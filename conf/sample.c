@@ -218,15 +218,16 @@ void sample_add_all(struct text *out)
 
     text_add(
         out,
-        "# The settings of one node of " PRODUCT_NAME
-        ", with every key. A key after a # shows its\n"
-        "# default or an example. The brackets say what is allowed, the default, and when a "
-        "change\n"
-        "# takes effect: after a reload, after a restart of the daemon, or in a new cluster only.\n"
-        "# Keys with no effect are those that users of Patroni have in their files; the text says\n"
-        "# why they do nothing here. " PRODUCT_NAME " --generate-sample-config prints this file.\n"
-        "# Each password can come from a file: write password_file: PATH in place of "
-        "password.\n\n");
+        "# All settings of a " PRODUCT_NAME
+        " node. A setting that is commented out shows its default or\n"
+        "# an example. The parentheses show the allowed values, the default, and when a change "
+        "takes\n"
+        "# effect: after a reload, after a restart of the daemon, or only in a new cluster.\n"
+        "# Settings marked \"no effect\" are accepted for compatibility with Patroni; the comment\n"
+        "# explains why they do nothing. " PRODUCT_NAME
+        " --generate-sample-config prints this file.\n"
+        "# Any password can be read from a file: specify password_file: PATH instead of password.\n"
+        "\n");
     write_all(&writer);
 }
 

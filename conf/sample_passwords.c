@@ -5,7 +5,7 @@
 
 #define ROLES "postgresql.authentication."
 
-#define IS_KNOWN "is a sample password, which everybody knows; "
+#define IS_KNOWN "is a publicly known sample password; "
 
 static bool is_sample(const char *password)
 {
@@ -36,13 +36,14 @@ static void check_password(
     if (is_refused) {
         problem_error(
             problems, node,
-            IS_KNOWN "a new cluster needs a random one on every node, such as \"openssl rand -hex "
-                     "16\" prints; a node for an existing cluster needs no section bootstrap");
+            IS_KNOWN
+            "a new cluster needs a random one on every node, for example from \"openssl rand -hex "
+            "16\"; a node that joins an existing cluster needs no bootstrap section");
     } else {
         problem_mistake(
             problems, node,
-            IS_KNOWN "use a random one, such as \"openssl rand -hex 16\" prints; to replace it in "
-                     "a running cluster, run `" CTL_NAME " secrets rotate`");
+            IS_KNOWN "use a random one, for example from \"openssl rand -hex 16\"; to replace it "
+                     "in a running cluster, run `" CTL_NAME " secrets rotate`");
     }
 }
 

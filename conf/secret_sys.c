@@ -33,7 +33,8 @@ enum status secret_read_password(const char *path, char **text, struct err *err)
     }
     if (strlen(*text) != length) {
         return ERR(
-            err, INVALID, "file \"%s\" has a zero byte, as UTF-16 has; save it as UTF-8", path);
+            err, INVALID, "file \"%s\" contains a zero byte, so it may be UTF-16; save it as UTF-8",
+            path);
     }
     while (length > 0 && ((*text)[length - 1] == '\n' || (*text)[length - 1] == '\r')) {
         (*text)[--length] = '\0';
@@ -69,9 +70,9 @@ static void warn_of_blanks(const struct reader *reader, const struct node *twin,
     if (blank == ' ' || blank == '\t') {
         problem_warning(
             reader->problems, twin,
-            "the line in \"%s\" %s with a %s, which is part of the password; remove it, unless you "
-            "mean it",
-            twin->text, is_at_end ? "ends" : "begins", blank == ' ' ? "blank" : "tab");
+            "the line in \"%s\" %s with a %s, which is part of the password; remove it unless that "
+            "is intended",
+            twin->text, is_at_end ? "ends" : "begins", blank == ' ' ? "space" : "tab");
     }
 }
 
@@ -87,28 +88,28 @@ static struct node *ask_twin(
     if (is_given(password) && env_origin(password) >= env_origin(twin)) {
         if (env_origin(password) == env_origin(twin)) {
             problem_warning(
-                reader->problems, twin, "is ignored, because %s is given too; remove one of them",
+                reader->problems, twin, "is ignored, because %s is also set; remove one of them",
                 password->key);
         }
         return NULL;
     }
     if (twin->text == NULL) {
         problem_error(
-            reader->problems, twin, "%s is not right; give the path of a file",
+            reader->problems, twin, "%s is not valid; specify the path of a file",
             node_kind_text(twin->kind));
     } else if (secret_read_password(twin->text, &text, &err) != STATUS_OK) {
         (is_needed && !is_given(password) ? problem_error : problem_warning)(
             reader->problems, twin,
-            "%s; %sgive a file that has the password as its only line, and that this user may read",
-            err.text,
-            is_given(password) ? "the password that is given itself counts until you " : "");
+            "%s; %sspecify a file that contains only the password, on one line, and that this user "
+            "can read",
+            err.text, is_given(password) ? "the inline password is used until you " : "");
     } else {
         found = tree_string(reader->tree, text_after_bom(text));
         warn_of_blanks(reader, twin, text_after_bom(text));
         if (is_open_to_all(twin->text)) {
             problem_warning(
                 reader->problems, twin,
-                "every user of this machine can read the password in \"%s\"; use chmod o-rwx",
+                "every user of this machine can read the password in \"%s\"; run chmod o-rwx",
                 twin->text);
         }
     }

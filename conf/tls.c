@@ -35,13 +35,13 @@ bool conf_tls_is_name(const char *name)
 static void check_names(const struct node *names, struct problems *problems)
 {
     if (names != NULL && names->count > CONF_TLS_NAMES_MAX) {
-        problem_error(problems, names, "more than %d names; give fewer", CONF_TLS_NAMES_MAX);
+        problem_error(problems, names, "more than %d names; remove some", CONF_TLS_NAMES_MAX);
     }
     for (const struct node *at = names == NULL ? NULL : names->first; at != NULL; at = at->next) {
         if (node_text(at) == NULL || !conf_tls_is_name(at->text)) {
             problem_error(
                 problems, at,
-                "is not right; give a host name or an address, without a port or a wildcard");
+                "is not valid; specify a host name or an address, without a port or a wildcard");
         }
     }
 }
@@ -62,8 +62,8 @@ void conf_tls_read(
     } else if (level != CONF_CHECK_CTL) {
         problem_error(
             problems, tree_get(conf->root, "tls.authority_secret"),
-            "needs a raft.data_dir of at most %d bytes, for the certificates; give one such as "
-            "/var/lib/pgbaton",
+            "requires a raft.data_dir of at most %d bytes, to store the certificates; specify one "
+            "such as /var/lib/pgbaton",
             DIR_BYTES_MAX);
     }
 }

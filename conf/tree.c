@@ -169,9 +169,9 @@ const char *node_kind_text(enum node_kind kind)
 {
     switch (kind) {
     case NODE_NULL:
-        return "nothing";
+        return "an empty value";
     case NODE_BOOL:
-        return "a truth value";
+        return "a boolean";
     case NODE_INT:
     case NODE_REAL:
         return "a number";

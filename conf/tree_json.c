@@ -77,7 +77,7 @@ static enum status open_level(
     } value = {.borrowed = json};
 
     if (reader->depth == TREE_DEPTH_MAX) {
-        return ERR(err, INVALID, "JSON nested too deep");
+        return ERR(err, INVALID, "JSON is nested too deeply");
     }
     reader->levels[reader->depth++] = (struct level){
         .json = value.json,
@@ -229,7 +229,7 @@ enum status tree_json_print(
     int failed = 0;
 
     if (json == NULL) {
-        return ERR(err, FULL, "no memory to write JSON");
+        return ERR(err, FULL, "out of memory while writing JSON");
     }
     failed = json_dump_callback(
         json, write_text, out, layout | JSON_ENCODE_ANY | JSON_REAL_PRECISION(15));

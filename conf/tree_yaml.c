@@ -197,7 +197,7 @@ static enum status resolve_merges(struct reader *reader, struct node *map, struc
         tree_detach(sources);
         if (!merge_all(reader, map, sources)) {
             return ERR(
-                err, INVALID, "%s:%u: \"<<\" wants a map, or a list of maps",
+                err, INVALID, "%s:%u: \"<<\" requires a map, or a list of maps",
                 reader->file == NULL ? "YAML" : reader->file, (unsigned)sources->line);
         }
     }
@@ -217,8 +217,7 @@ static enum status take_key(
     }
     if (before != NULL) {
         return ERR(
-            err, INVALID,
-            "%s:%u: \"%s\" is given twice in one map, first in line %u; make one of the two",
+            err, INVALID, "%s:%u: \"%s\" appears twice in one map, first in line %u; merge the two",
             reader->file == NULL ? "YAML" : reader->file, line_of(event), text,
             (unsigned)before->line);
     }
@@ -233,12 +232,12 @@ static const char *typographic(const char *text)
         const char *bytes;
         const char *why;
     } signs[] = {
-        {"\xe2\x80\x9c", "begins with the quote \xe2\x80\x9c of a word processor; write \""},
-        {"\xe2\x80\x9d", "begins with the quote \xe2\x80\x9d of a word processor; write \""},
-        {"\xe2\x80\x9e", "begins with the quote \xe2\x80\x9e of a word processor; write \""},
-        {"\xe2\x80\x98", "begins with the quote \xe2\x80\x98 of a word processor; write '" },
-        {"\xe2\x80\x99", "begins with the quote \xe2\x80\x99 of a word processor; write '" },
-        {"\xc2\xa0",     "begins with a space that is none for YAML; write an ordinary one"},
+        {"\xe2\x80\x9c", "begins with the typographic quote \xe2\x80\x9c; use \""      },
+        {"\xe2\x80\x9d", "begins with the typographic quote \xe2\x80\x9d; use \""      },
+        {"\xe2\x80\x9e", "begins with the typographic quote \xe2\x80\x9e; use \""      },
+        {"\xe2\x80\x98", "begins with the typographic quote \xe2\x80\x98; use '"       },
+        {"\xe2\x80\x99", "begins with the typographic quote \xe2\x80\x99; use '"       },
+        {"\xc2\xa0",     "begins with a special space character; use an ordinary space"},
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
@@ -259,24 +258,23 @@ static enum status take_scalar(struct reader *reader, const yaml_event_t *event,
     if (event->data.scalar.tag != NULL && strcmp((const char *)event->data.scalar.tag, "!") != 0 &&
         strcmp((const char *)event->data.scalar.tag, YAML_STR_TAG) != 0) {
         return refuse(
-            reader, event, "tags are not supported; put a text that begins with ! in quotes", err);
+            reader, event, "tags are not supported; quote a value that begins with !", err);
     }
     if (event->data.scalar.anchor != NULL && event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
         text[0] == '\0') {
         return refuse(
-            reader, event, "an anchor without a value; put a text that begins with & in quotes",
-            err);
+            reader, event, "an anchor without a value; quote a value that begins with &", err);
     }
     if (reader->has_joined && event->data.scalar.style != YAML_DOUBLE_QUOTED_SCALAR_STYLE &&
         strstr(text, "\\U00") != NULL) {
         return refuse(
             reader, event,
-            "this text has a Unicode escape outside of double quotes, while the file has escapes "
-            "such as \\ud83d\\udc68 inside of them; put this text in \"double quotes\" too",
+            "this value has a Unicode escape outside double quotes, but the file has escapes such "
+            "as \\ud83d\\udc68 inside them; put this value in \"double quotes\" too",
             err);
     }
     if (strlen(text) != event->data.scalar.length) {
-        return refuse(reader, event, "text with a zero byte", err);
+        return refuse(reader, event, "the text contains a zero byte", err);
     }
     if (event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && typographic(text) != NULL) {
         const struct node where = {.file = reader->file, .line = line_of(event)};
@@ -307,8 +305,7 @@ static enum status take_alias(struct reader *reader, const yaml_event_t *event, 
 
     if (node == NULL) {
         return refuse(
-            reader, event,
-            "an alias of an anchor that is not there; put a text that begins with * in quotes",
+            reader, event, "an alias of an undefined anchor; quote a value that begins with *",
             err);
     }
     if (wants_key(reader)) {
@@ -318,7 +315,7 @@ static enum status take_alias(struct reader *reader, const yaml_event_t *event, 
         return refuse(reader, event, "an alias of a value that contains the alias", err);
     }
     if (reader->depth + height_of(node) > TREE_DEPTH_MAX) {
-        return refuse(reader, event, "nested too deep; give at most 24 levels", err);
+        return refuse(reader, event, "nested too deeply; the limit is 24 levels", err);
     }
     /* The size of the tree is what keeps a small file from becoming a large one. */
     return place(reader, event, tree_copy(reader->tree, node), err);
@@ -336,7 +333,7 @@ static enum status take_begin(
         return refuse(reader, event, plain_key, err);
     }
     if (reader->depth == TREE_DEPTH_MAX) {
-        return refuse(reader, event, "nested too deep; give at most 24 levels", err);
+        return refuse(reader, event, "nested too deeply; the limit is 24 levels", err);
     }
     node = is_map ? tree_map(reader->tree) : tree_list(reader->tree);
     status = place(reader, event, node, err);
@@ -385,7 +382,7 @@ static enum status take_event(struct reader *reader, const yaml_event_t *event, 
     case YAML_MAPPING_END_EVENT:
         return take_end(reader, err);
     }
-    return refuse(reader, event, "unknown event of the YAML parser", err);
+    return refuse(reader, event, "unknown YAML parser event", err);
 }
 
 /* The byte at which the parser stopped, if the line up to there is ASCII. `is_first` says whether
@@ -417,34 +414,34 @@ struct meaning {
 
 static const struct meaning meanings[] = {
     {"found invalid Unicode character escape",   false,
-     "this escape is no letter, or only one half of a pair; write the letter itself"                        },
+     "this escape is not a valid character, or is half of a surrogate pair; write the character "
+     "itself"                                                                                                       },
     {"mapping values are not allowed",           false,
-     "there is a ':' too many; put a text that contains \": \" in quotes, or correct the "
-     "indentation"                                                                                          },
+     "unexpected ':'; quote a value that contains \": \", or fix the indentation"                                   },
     {"could not find expected ':'",              true,
-     "this line should be \"key: value\", with a space after the ':'"                                       },
-    {"found unexpected end of stream",           true,  "the quote that begins here has no end"             },
+     "this line should be \"key: value\", with a space after the ':'"                                               },
+    {"found unexpected end of stream",           true,  "the quote that begins here is not closed"                  },
     {"did not find expected ',' or '}'",         true,
-     "the { in this line has no }, or a text behind it needs quotes"                                        },
+     "the { in this line is not closed, or a value after it needs quotes"                                           },
     {"did not find expected ',' or ']'",         true,
-     "the [ in this line has no ], or a text behind it needs quotes"                                        },
+     "the [ in this line is not closed, or a value after it needs quotes"                                           },
     {"did not find expected '-' indicator",      false,
-     "this line is not indented like the items of the list above it"                                        },
-    {"did not find expected node content",       false, "a value or a closing bracket is missing here"      },
+     "this line is not indented like the items of the list above it"                                                },
+    {"did not find expected node content",       false, "a value or a closing bracket is missing here"              },
     {"found character that cannot start any to", false,
-     "a text that begins with this sign needs quotes"                                                       },
+     "a value that begins with this character must be quoted"                                                       },
     {"did not find expected alphabetic or num",  false, /* A password that is hidden by stars. */
-     "a text that begins with this sign needs quotes"},
+     "a value that begins with this character must be quoted"},
     {"did not find expected comment or line br", false,
-     "a text that begins with this sign needs quotes"                                                       },
+     "a value that begins with this character must be quoted"                                                       },
     {"block sequence entries are not allowed",   false,
-     "a list begins below its key, in a line of its own; put a text that begins with - in quotes"           },
+     "a list must begin on a new line below its key; quote a value that begins with -"                              },
 };
 
 static const struct meaning badly_indented = {
-    .why = "this line is not indented like the others of its section"};
+    .why = "this line is not indented like the others in its section"};
 static const struct meaning goes_on = {
-    .why = "something follows the end of a value; put the whole text in quotes"};
+    .why = "unexpected text after the end of a value; quote the whole value"};
 
 static const struct meaning *find_meaning(const char *problem, bool is_first)
 {
@@ -507,12 +504,12 @@ static enum status encoding_err(
     if (parser->problem != NULL && text_starts_with(parser->problem, "control characters")) {
         return ERR(
             err, INVALID,
-            "%s:%u: there is the control character 0x%02x; remove it, or save the file as UTF-8",
+            "%s:%u: unexpected control character 0x%02x; remove it, or save the file as UTF-8",
             file, line, (unsigned)parser->problem_value);
     }
     return ERR(
         err, INVALID,
-        "%s:%u: this line has a letter that is not UTF-8, as in a file of Windows-1252; save the "
+        "%s:%u: this line has a character that is not valid UTF-8, perhaps Windows-1252; save the "
         "file as UTF-8",
         file, line);
 }
@@ -532,23 +529,25 @@ static enum status parser_err(
     if (template != 0) {
         return ERR(
             err, INVALID,
-            "%s:%u: this is a template, as Ansible has them; render it first, and use the result",
+            "%s:%u: this file is a template, for example for Ansible; render it first, and use the "
+            "result",
             reader->file == NULL ? "YAML" : reader->file, template);
     }
     if (hard_space != 0) {
         return ERR(
-            err, INVALID, "%s:%u: the space after ':' is none for YAML; write an ordinary one",
+            err, INVALID,
+            "%s:%u: ':' is followed by a special space character; use an ordinary space",
             reader->file == NULL ? "YAML" : reader->file, hard_space);
     }
     if (byte_at(text, length, &parser->problem_mark, &is_first) == '\t') {
         return ERR(
-            err, INVALID, "%s:%u: there is a tab; YAML indents with spaces only",
+            err, INVALID, "%s:%u: this line contains a tab; YAML must be indented with spaces",
             reader->file == NULL ? "YAML" : reader->file, (unsigned)parser->problem_mark.line + 1);
     }
     if (byte_at(text, length, &parser->problem_mark, &is_first) == '`' && is_first) {
         return ERR(
             err, INVALID,
-            "%s:%u: this line is of the page from which the text was copied; remove it",
+            "%s:%u: this line is left over from the page that the text was copied from; remove it",
             reader->file == NULL ? "YAML" : reader->file, (unsigned)parser->problem_mark.line + 1);
     }
     meaning = parser->problem == NULL ? NULL : find_meaning(parser->problem, is_first);
@@ -643,7 +642,7 @@ enum status tree_yaml_parse_settings(
 
     *root = NULL;
     if (yaml_parser_initialize(&parser) == 0) {
-        return ERR(err, FULL, "no memory for the YAML parser");
+        return ERR(err, FULL, "out of memory for the YAML parser");
     }
     if (has_refused_escape(text, length)) {
         joined = malloc(length);
@@ -775,7 +774,7 @@ enum status tree_yaml_print(const struct node *root, struct text *out, struct er
     yaml_emitter_t emitter;
 
     if (yaml_emitter_initialize(&emitter) == 0) {
-        return ERR(err, FULL, "no memory for the YAML writer");
+        return ERR(err, FULL, "out of memory for the YAML writer");
     }
     yaml_emitter_set_output(&emitter, write_text, out);
     yaml_emitter_set_unicode(&emitter, 1);

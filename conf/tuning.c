@@ -76,20 +76,21 @@ struct tuning tuning_compute(struct tuning_size size, const struct node *paramet
         "shared_buffers", quarter, "a quarter of the memory, because the kernel caches data too");
     *next++ = of_bytes(
         "effective_cache_size", 3 * quarter,
-        "three quarters, which both caches hold; only the planner uses it");
+        "three quarters, the size of both caches; only the planner uses it");
     *next++ = of_bytes(
         "work_mem", u64_min(u64_max(for_each, 4 * MB), 256 * MB),
-        "a quarter, shared among max_connections; from 4MB to 256MB");
+        "a quarter, divided by max_connections; from 4MB to 256MB");
     *next++ = of_bytes(
         "maintenance_work_mem", u64_min(quarter / 4, GB),
-        "a sixteenth, up to 1GB, because three autovacuums may each take it");
+        "a sixteenth, up to 1GB, because three autovacuums may each use it");
     *next++ = of_count(
         "max_parallel_workers", u64_min(size.processors, WORKERS_MOST),
-        "one for each processor, as far as max_worker_processes allows");
+        "one per processor, up to what max_worker_processes allows");
     *next++ = of_count(
         "max_parallel_workers_per_gather", for_one_job,
-        "half of the processors, up to 4, so that one query leaves some");
-    *next++ = of_count("max_parallel_maintenance_workers", for_one_job, "the same for one index");
+        "half of the processors, up to 4, so one query cannot use them all");
+    *next++ =
+        of_count("max_parallel_maintenance_workers", for_one_job, "the same for one index build");
     ASSERT(next == &tuning.items[TUNING_COUNT]);
     return tuning;
 }
