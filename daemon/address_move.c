@@ -29,14 +29,14 @@ enum move_verdict move_judge(
         return is_removed(question, facts) ? MOVE_VERDICT_REMOVED : MOVE_VERDICT_NONE;
     }
     if (facts->is_self || (facts->is_connected && has_waited)) {
-        *why = "that member still runs";
+        *why = "that member is still running";
         return MOVE_VERDICT_COPY;
     }
     if (!facts->is_leader || question->kind != MOVE_ASK_TO_REMOVE) {
         return MOVE_VERDICT_NONE;
     }
     if (facts->name != NULL && !text_equal(facts->name, question->text)) {
-        *why = "that member has another name";
+        *why = "that member has a different name";
         return MOVE_VERDICT_COPY;
     }
     if (facts->is_paused) {
@@ -44,7 +44,7 @@ enum move_verdict move_judge(
         return MOVE_VERDICT_WAIT;
     }
     if (!has_waited || !facts->is_absent) {
-        *why = "the old member has not been silent for long enough";
+        *why = "the old member has not been unreachable for long enough";
         return MOVE_VERDICT_WAIT;
     }
     return MOVE_VERDICT_REMOVE;

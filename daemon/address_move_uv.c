@@ -21,7 +21,7 @@
 #define REMOVE_AGAIN_MS 3000 /* After the cluster has refused it. */
 #define PATH_SIZE       1040
 
-#define KEEP_OLD_ADDRESS "set raft.self_addr and raft.partner_addrs back and use raft.moved_addrs"
+#define KEEP_OLD_ADDRESS "revert raft.self_addr and raft.partner_addrs, and use raft.moved_addrs"
 
 /* --- The node that has moved. --- */
 
@@ -46,9 +46,10 @@ static void become_copy(struct mover *mover, const char *why)
 {
     mover->question.kind = MOVE_ASK_IF_REMOVED;
     log_error(
-        "this machine is a copy of the member at \"%s\" (%s), so it takes no part. If it is to be "
-        "one more node, give it a name of its own and empty \"%s\". If it is to replace that "
-        "member, stop that one and run `" CTL_NAME " member remove NAME` on another node",
+        "this machine is a copy of the member at \"%s\" (%s), so it does not participate in the "
+        "cluster. To add it as a new node, change its name and empty \"%s\". To replace that "
+        "member with it, stop that member and run `" CTL_NAME
+        " member remove NAME` on another node",
         mover->old_address, why, mover->daemon->data_dir);
 }
 
@@ -65,20 +66,20 @@ static void on_answer(struct mover *mover, const struct move_message *answer)
     }
     if (answer->kind == MOVE_REMOVED) {
         log_info(
-            "the member at \"%s\" is removed, so this node sets its raft store aside and joins as "
-            "\"%s\"; its data directory stays",
+            "the member at \"%s\" was removed, so this node sets its Raft store aside and joins as "
+            "\"%s\"; its data directory is kept",
             mover->old_address, daemon->self_address);
         daemon->start_over = true;
         daemon_stop(daemon, 0);
     } else if (answer->kind == MOVE_COPY && mover->question.kind == MOVE_ASK_TO_REMOVE) {
         name_copy_file(daemon, path);
         if (file_replace(path, "", 0, 0600, &err) != STATUS_OK) {
-            log_error("%s; do not start this copy again while its original is down", err.text);
+            log_error("%s; do not start this copy again while the original is down", err.text);
         }
         become_copy(mover, answer->text);
     } else if (answer->kind == MOVE_WAIT && !text_equal(answer->text, mover->told)) {
         text_copy_cut(mover->told, sizeof mover->told, answer->text);
-        log_info("this node waits to join under its new address: %s", answer->text);
+        log_info("this node is waiting to join with its new address: %s", answer->text);
     }
 }
 
@@ -158,13 +159,13 @@ static void begin_asking(struct daemon *daemon, const struct raft_member *old, b
     rc = uv_timer_start(&mover->timer, on_timer, ASK_EVERY_MS, ASK_EVERY_MS);
     ASSERT(rc == 0);
     if (is_copy) {
-        become_copy(mover, "it has found that out before");
+        become_copy(mover, "this was detected earlier");
         return;
     }
     log_warning(
-        "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\"; it asks the others "
-        "to remove the old member, and then joins again with its data. If most nodes have moved, "
-        "nobody can decide that: " KEEP_OLD_ADDRESS,
+        "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\"; it asks the other "
+        "nodes to remove the old member, and then rejoins with its data. If most nodes have moved, "
+        "there is no quorum for that: " KEEP_OLD_ADDRESS,
         daemon->self_address, old->address);
 }
 
@@ -191,9 +192,9 @@ enum status move_open(struct daemon *daemon, struct err *err)
         return ERR(
             err, INVALID,
             "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\", and "
-            "raft.partner_addrs names no member of it. If all nodes have moved, " KEEP_OLD_ADDRESS
-            ". If only this one has, list the present members in raft.partner_addrs, such as "
-            "\"%s\"",
+            "raft.partner_addrs lists none of its members. If all nodes have "
+            "moved, " KEEP_OLD_ADDRESS ". If only this one has, list the current members in "
+                                       "raft.partner_addrs, such as \"%s\"",
             daemon->self_address, old->address, members[old == &members[0] ? 1 : 0].address);
     }
     begin_asking(daemon, old, file_exists(path));
@@ -242,8 +243,9 @@ static void ask_to_remove(struct daemon *daemon, const struct move_message *ques
     if (removal->node != question->old_id) {
         *removal = (struct move_removal){.node = question->old_id};
         log_warning(
-            "member \"%s\" is silent and has come back at another address, so it is removed and "
-            "joins again; if that machine is only a clone of it, take the clone off the network",
+            "member \"%s\" is unreachable and has reappeared at another address, so it is removed "
+            "and joins again; if that machine is only a clone of it, disconnect the clone from the "
+            "network",
             question->text);
     }
     removal->ask_id = clock_random_u64() | 1;
@@ -269,7 +271,7 @@ void move_replied(struct daemon *daemon, const struct ha_reply *reply)
         *removal = (struct move_removal){.node = 0};
     } else if (!text_equal(removal->refusal, reply->text)) {
         text_copy_cut(removal->refusal, sizeof removal->refusal, reply->text);
-        log_warning("the member that has moved is not removed yet: %s", reply->text);
+        log_warning("the member that moved has not been removed yet: %s", reply->text);
     }
 }
 

@@ -77,8 +77,8 @@ static void on_written(uv_work_t *work, int status)
     alone->is_writing = false;
     if (alone->status != STATUS_OK && !alone->has_failed) {
         log_warning(
-            "%s; so after a stop this node serves again only when it hears a majority of the "
-            "members",
+            "%s; as a result, after a stop this node serves again only when it can reach a "
+            "majority of the members",
             alone->err.text);
     }
     alone->has_failed = alone->status != STATUS_OK;

@@ -160,13 +160,13 @@ static void report(const struct renewal *renewal)
 static void note(struct renewal *renewal, const struct outcome *outcome)
 {
     if (outcome->change != NULL) {
-        log_info("the files for TLS were written anew, because %s", outcome->change);
+        log_info("the TLS files were rewritten, because %s", outcome->change);
     }
     if (outcome->status == STATUS_OK) {
         renewal->failure.text[0] = '\0';
     } else if (!text_equal(renewal->failure.text, outcome->err.text)) {
         renewal->failure = outcome->err;
-        log_error("the certificate of this node is not renewed: %s", outcome->err.text);
+        log_error("could not renew the certificate of this node: %s", outcome->err.text);
     }
     report(renewal);
 }

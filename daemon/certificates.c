@@ -66,9 +66,9 @@ void certificates_check_ctl(const struct conf *conf, struct problems *problems)
     if (https_file_is_misused(conf->ctl.certfile, conf->restapi.connect_address.host)) {
         problem_warning(
             problems, tree_get(conf->root, "ctl.certfile"),
-            "its purposes do not include clientAuth, and it is no server certificate for "
-            "restapi.connect_address, so only nodes with the same ctl.certfile take it; give one "
-            "with clientAuth");
+            "the certificate lacks the clientAuth purpose, and is not a server certificate for "
+            "restapi.connect_address, so only nodes with the same ctl.certfile accept it; use a "
+            "certificate with clientAuth");
     }
 }
 

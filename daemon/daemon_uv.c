@@ -92,7 +92,7 @@ static enum status open_first_log(const struct conf *conf, struct err *err)
     without_file.log.dir = NULL;
     status = open_log(&without_file, err);
     if (status == STATUS_OK) {
-        log_error("the log goes to standard error until the next reload: %s", cause.text);
+        log_error("logging to standard error until the next reload: %s", cause.text);
     }
     return status;
 }
@@ -194,8 +194,9 @@ static void on_stop_signal(uv_signal_t *handle, int number)
         return;
     }
     if (ha_cluster(engine_ha(daemon->engine))->pause_index != 0) {
-        log_warning("the cluster is paused, and only a running daemon notices an old copy of the "
-                    "primary: if you start one meanwhile, run `reinit` for each replica");
+        log_warning("the cluster is paused, and only a running daemon can detect an old copy of "
+                    "the primary: if you start such a copy while the daemon is stopped, run "
+                    "`reinit` for each replica");
     }
     daemon_feed(
         daemon, (struct ha_event){
@@ -208,7 +209,8 @@ static void on_reload_signal(uv_signal_t *handle, int number)
 
     (void)number;
     if (daemon->mover != NULL) {
-        log_warning("this node waits to join, and reads its settings only when it starts again");
+        log_warning(
+            "this node is waiting to join, and rereads its settings only at its next start");
         notify_reloading();
         notify_state("READY=1");
         return;
@@ -305,7 +307,7 @@ static void note_first_error(const struct problems *problems, struct ha_settings
     }
     text_copy_short(
         settings->fault, sizeof settings->fault,
-        first < problems->count ? problems->items[first].text : "its log says why");
+        first < problems->count ? problems->items[first].text : "see its log for the reason");
 }
 
 static void refuse_reload(struct daemon *daemon)
@@ -313,8 +315,8 @@ static void refuse_reload(struct daemon *daemon)
     const struct problems *problems = &daemon->problems;
     struct ha_settings settings;
 
-    log_error("the settings were not reloaded; the old ones stay in effect");
-    reload_add_failure(daemon, "the old settings stay in effect; correct this, and reload again:");
+    log_error("the settings were not reloaded; the old ones remain in effect");
+    reload_add_failure(daemon, "the old settings remain in effect; fix this, and reload again:");
     tell_caller(daemon, problems);
     settings_ha(daemon, &settings);
     note_first_error(problems, &settings);
@@ -441,7 +443,8 @@ static void release(struct daemon *daemon)
 static void forget_password_variable(const struct conf *conf)
 {
     if (getenv("PGPASSWORD") != NULL && conf->postgresql.replication.password != NULL) {
-        log_warning("PGPASSWORD is ignored, and not passed on: postgresql.authentication counts");
+        log_warning(
+            "PGPASSWORD is ignored and not passed on; postgresql.authentication is used instead");
         (void)unsetenv("PGPASSWORD"); /* It fails only for a wrong name. */
     }
 }
@@ -579,7 +582,7 @@ int daemon_main(const char *conf_path, char *const argv[])
     memcpy(data_dir, daemon->data_dir, sizeof data_dir);
     rc = uv_loop_close(&daemon->loop);
     if (rc != 0) {
-        log_warning("the loop did not end cleanly: %s", uv_strerror(rc));
+        log_warning("the event loop did not close cleanly: %s", uv_strerror(rc));
     }
     release(daemon);
     free(daemon);
@@ -590,7 +593,7 @@ int daemon_main(const char *conf_path, char *const argv[])
         }
         (void)log_sys_flush(LAST_LINES_MS);
         (void)execv("/proc/self/exe", argv);
-        log_critical("could not start over: %s", strerror(errno));
+        log_critical("could not restart the daemon: %s", strerror(errno));
         return 1;
     }
     log_info("stopped");

@@ -18,10 +18,11 @@ static void on_ended(void *owner, enum engine_end end)
 
     if (end == ENGINE_LOST_MEMORY) {
         log_error(
-            "the raft store shows less than this node has acknowledged, or leads nowhere (the line "
-            "before says why): it is emptied, and this node joins again as a learner");
+            "the Raft store is missing entries that this node acknowledged, or cannot be used to "
+            "continue (see the previous line): it is emptied, and this node rejoins as a learner");
     } else if (end == ENGINE_REJOINS) {
-        log_info("this node empties its Raft store, and joins the cluster that has gone on");
+        log_info(
+            "this node empties its Raft store, and joins the cluster that continued without it");
     }
     daemon->start_over = end == ENGINE_LOST_MEMORY || end == ENGINE_REJOINS;
     daemon_stop(daemon, end == ENGINE_GAVE_UP ? 1 : 0);

@@ -70,7 +70,7 @@ static void load(struct events *events)
     free(bytes);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         log_warning(
-            "the events in \"%s\" cannot be read, and the other nodes will send theirs: %s",
+            "could not read the events in \"%s\"; the other nodes will send theirs: %s",
             events->path, err.text);
     }
     events->recorder.store.is_unsaved = false;
@@ -93,7 +93,7 @@ static void on_written(uv_work_t *work, int status)
     free(events->bytes);
     events->bytes = NULL;
     if (has_failed && !events->has_failed) {
-        log_warning("the events are not saved, and this is tried again: %s", events->err.text);
+        log_warning("could not save the events, will retry: %s", events->err.text);
     }
     if (has_failed) {
         events->recorder.store.is_unsaved = true;

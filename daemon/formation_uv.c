@@ -34,7 +34,8 @@ static void add_partner(struct daemon *daemon, const char *address)
         is_known = is_known || address_same(address, daemon->partners[i]);
     }
     if (!is_known && daemon->partner_count < CONF_PARTNERS_MAX) {
-        log_info("the data directory names the member \"%s\", so it counts as a partner", address);
+        log_info(
+            "the data directory lists the member \"%s\", so it is treated as a partner", address);
         text_copy_cut(daemon->partners[daemon->partner_count++], RAFT_ADDRESS_SIZE, address);
     }
 }
@@ -55,22 +56,22 @@ static enum status add_recorded_partners(struct daemon *daemon, bool *was_member
         }
     } else if (status == STATUS_OK && members_were_with(&members, conf->scope, conf->name)) {
         /* It may be a copy of the machine, so it must not call those members. */
-        status =
-            ERR(err, REFUSED,
-                "this data directory has served with other members, at another raft.self_addr");
+        status = ERR(
+            err, REFUSED,
+            "this data directory was used with other members, under a different raft.self_addr");
     }
     if (status == STATUS_OK) {
         return STATUS_OK;
     }
     if (daemon->partner_count > 0) {
-        log_info("%s; only the nodes of raft.partner_addrs count as partners", err->text);
+        log_info("%s; only the nodes in raft.partner_addrs are treated as partners", err->text);
         return STATUS_OK;
     }
     log_error("%s", err->text);
     return ERR(
         err, REFUSED,
-        "this node does not form a cluster alone: list the other members in raft.partner_addrs; "
-        "or, if it is to be a cluster of its own, run `" CTL_NAME " remove %s`",
+        "this node will not form a cluster alone: list the other members in raft.partner_addrs; "
+        "or, to make it a cluster of its own, run `" CTL_NAME " remove %s`",
         conf->scope);
 }
 
@@ -179,8 +180,8 @@ static void tell_awaited(struct daemon *daemon)
     } else if (clock_boot_ms() >= formation->tell_ms) {
         formation->tell_ms = TIME_NEVER;
         log_warning(
-            "this node has no Raft store, and waits for its partner %s: start that node, or repair "
-            "the network; if it is lost for good or has never run, run `" CTL_NAME
+            "this node has no Raft store, and is waiting for its partner %s: start that node, or "
+            "fix the network; if that node is permanently lost or has never run, run `" CTL_NAME
             " recover --new-cluster`",
             address);
     }
@@ -224,9 +225,9 @@ static void refuse_busy(struct daemon *daemon, uint64_t id)
     if (holder[0] != '\0') {
         text_print(
             text, sizeof text,
-            "nothing was changed: the node at %s answers, and has a Raft store. If its cluster has "
-            "no majority, run `" CTL_NAME " recover` there; if you do not want that cluster, stop "
-            "the daemon there",
+            "nothing was changed: the node at %s is reachable and has a Raft store. If its cluster "
+            "has no majority, run `" CTL_NAME
+            " recover` there; if you do not want that cluster, stop the daemon there",
             holder);
     } else if (raft_find_rivals(raft, &rivals)) {
         text_print(
@@ -238,7 +239,7 @@ static void refuse_busy(struct daemon *daemon, uint64_t id)
     } else {
         api_reply_as(
             daemon->api, id, 412, ANSWER_TRY_AGAIN,
-            "the daemon has just started, and may not have heard its partners "
+            "the daemon has just started, and may not have reached its partners "
             "yet; " WORDS_TRY_AGAIN);
         return;
     }
@@ -252,13 +253,13 @@ void formation_force(struct daemon *daemon, const struct command *command)
         api_reply(
             daemon->api, command->id, 412,
             "nothing was changed: the cluster continued without this node, and has newer data. If "
-            "those are lost for good, add --discard-newer-data");
+            "that data is permanently lost, add --discard-newer-data");
         return;
     }
     switch (engine_form(daemon->engine, daemon_time())) {
     case RAFT_PROPOSAL_TAKEN:
-        log_warning("an operator has begun a new cluster with the nodes that answer");
-        api_reply(daemon->api, command->id, 200, "a new cluster begins");
+        log_warning("an operator started a new cluster with the nodes that are reachable");
+        api_reply(daemon->api, command->id, 200, "starting a new cluster");
         return;
     case RAFT_PROPOSAL_BUSY:
         refuse_busy(daemon, command->id);
@@ -266,7 +267,7 @@ void formation_force(struct daemon *daemon, const struct command *command)
     case RAFT_PROPOSAL_INVALID:
         api_reply(
             daemon->api, command->id, 412,
-            "nothing was changed: this node belongs to a cluster already");
+            "nothing was changed: this node already belongs to a cluster");
         return;
     case RAFT_PROPOSAL_NONE:
     case RAFT_PROPOSAL_NOT_LEADER:

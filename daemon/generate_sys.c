@@ -85,10 +85,11 @@ static void add_file(const struct source *source, struct text *text)
     values[count++] = (struct sample_value){"raft.self_addr", raft};
     values[count++] = (struct sample_value){"postgresql.connect_address", postgresql};
     text_add(
-        text,
-        "# With these settings " PRODUCT_NAME " takes over the PostgreSQL that runs here.\n"
-        "# Before that, set raft.partner_addrs, raft.password and the passwords of the two roles.\n"
-        "# " PRODUCT_NAME " --generate-sample-config shows all settings.\n\n");
+        text, "# With these settings, " PRODUCT_NAME
+              " takes over the PostgreSQL server that is running here.\n"
+              "# First set raft.partner_addrs, raft.password and the passwords of the two roles.\n"
+              "# " PRODUCT_NAME " --generate-sample-config shows all settings.\n"
+              "\n");
     sample_add_filled(values, count, text);
 }
 
@@ -102,7 +103,7 @@ int generate_config(const char *path, const char *dsn)
 
     text_init(&text, data, sizeof data);
     if (source_open(&source, dsn, &err) != STATUS_OK) {
-        (void)fprintf(stderr, "could not ask PostgreSQL for its settings: %s\n", err.text);
+        (void)fprintf(stderr, "could not read the settings from PostgreSQL: %s\n", err.text);
     } else {
         add_file(&source, &text);
         status = write_out(path, &text);

@@ -171,7 +171,7 @@ static void on_held(void *context)
 
     logins->held_ms = clock_boot_ms();
     note_result(
-        &logins->hold_failure, &logins->job, "logins are refused while the primary changes");
+        &logins->hold_failure, &logins->job, "logins are refused during a change of primary");
     on_done(logins);
 }
 
@@ -182,11 +182,11 @@ static void on_released(void *context)
 
     if (job->released > 0 && job->status == STATUS_OK) {
         log_info(
-            "vip: %u logins have waited, and go on %s", job->released,
-            job->have_left ? "to the next primary" : "here");
+            "vip: %u logins were held, and now continue %s", job->released,
+            job->have_left ? "on the next primary" : "here");
     }
     if (job->released > 0 || job->status != STATUS_OK) {
-        note_result(&logins->send_failure, job, "logins wait a second longer than they need to");
+        note_result(&logins->send_failure, job, "logins are delayed by an extra second");
     }
     on_done(logins);
 }
@@ -323,8 +323,8 @@ static bool is_server_crowded(struct logins *logins)
     if (job->under_way >= CROWD_LOGINS) {
         if (!crowd_was_seen(ha) && crowd_is_suspected(ha)) {
             log_info(
-                "%u logins are ahead of a synchronous replica that is connecting; it stays "
-                "synchronous for up to %d s",
+                "%u logins are queued ahead of a synchronous replica that is connecting; it "
+                "remains synchronous for up to %d s",
                 job->under_way, CROWD_PATIENCE_MS / 1000);
         }
         job->under_way = 0;

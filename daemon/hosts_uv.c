@@ -70,9 +70,9 @@ static void keep_hba(struct daemon *daemon)
         return;
     }
     daemon->hba_names = names;
-    log_info(
-        "the name server has failed or is back, so pg_hba.conf is renewed: a host name that cannot "
-        "be looked up is replaced by its last addresses, or clients would wait and be refused");
+    log_info("DNS has failed or recovered, so pg_hba.conf is rewritten: a host name that cannot be "
+             "resolved is replaced by its last known addresses, because clients would otherwise "
+             "wait and be refused");
 }
 
 static void on_timer(uv_timer_t *timer)

@@ -152,7 +152,7 @@ static void find_refused(
             (before == NULL || hba_ask(before, user, member->pg_host) != HBA_REFUSED)) {
             text_addf(
                 reasons,
-                "postgresql.pg_hba: no line lets \"%s\" replicate from %s; " HBA_EXAMPLE "\n",
+                "postgresql.pg_hba: no rule allows \"%s\" to replicate from %s; " HBA_EXAMPLE "\n",
                 member->name, member->pg_host, user, hba_address(member->pg_host, address));
         }
     }
@@ -173,7 +173,7 @@ static void on_checked(void *owner, const char *reasons)
     if (reasons == NULL) { /* Another change was decided first. */
         if (daemon->api != NULL) {
             api_reply(
-                daemon->api, change->command.id, 409, "the configuration was changed meanwhile");
+                daemon->api, change->command.id, 409, "the configuration was changed concurrently");
         }
     } else if (text.length > 0 && daemon->api != NULL) {
         api_reply(daemon->api, change->command.id, 400, change->reasons);
@@ -229,8 +229,8 @@ static bool go_on_alone(struct daemon *daemon, const struct command *command)
     case RAFT_PROPOSAL_BUSY:
         (void)snprintf(
             text, sizeof text,
-            "the node at %s still answers, and has a vote; nothing was changed. If the majority is "
-            "lost all the same, stop the daemon there, and try it again",
+            "the node at %s is still reachable, and is a voter; nothing was changed. If the "
+            "majority really is lost, stop the daemon there, and try again",
             raft_answering_voter(raft, era.kept, era.kept_count));
         break;
     case RAFT_PROPOSAL_INVALID:
@@ -238,14 +238,14 @@ static bool go_on_alone(struct daemon *daemon, const struct command *command)
         code = raft_is_voter(raft) && raft_config(raft)->count == 1 ? 200 : code;
         (void)snprintf(
             text, sizeof text, "%s",
-            raft_is_voter(raft) ? "this node needs no other one for a majority"
-                                : "this node is no member of a cluster; `" CTL_NAME
-                                  " list` says how to continue");
+            raft_is_voter(raft) ? "this node already forms a majority on its own"
+                                : "this node is not a member of a cluster; `" CTL_NAME
+                                  " list` shows how to continue");
         break;
     case RAFT_PROPOSAL_NONE:
     case RAFT_PROPOSAL_NOT_LEADER:
     case RAFT_PROPOSAL_FULL:
-        (void)snprintf(text, sizeof text, "the Raft log has no room now; try it again");
+        (void)snprintf(text, sizeof text, "the Raft log is full at the moment; try again");
         break;
     }
     api_reply(daemon->api, command->id, code, text);

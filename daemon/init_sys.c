@@ -63,10 +63,13 @@ static void end_the_rest(void)
     if (all_end_within(LEAVE_MS)) {
         return;
     }
-    log_info("the daemon has ended, so all other processes of this container get SIGTERM");
+    log_info("the daemon exited; sending SIGTERM to all other processes in this container");
     (void)kill(-1, SIGTERM); /* It fails only if they have ended meanwhile. */
     if (!all_end_within(STOP_MS)) {
-        log_warning("processes are left after %d s, and end with the container", STOP_MS / 1000);
+        log_warning(
+            "some processes are still running after %d s, and will be terminated with the "
+            "container",
+            STOP_MS / 1000);
     }
 }
 
@@ -107,6 +110,6 @@ void init_if_first_process(void)
             end_the_rest();
             _exit(WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how));
         }
-        log_warning("signal %d has killed the daemon; a new one starts", WTERMSIG(how));
+        log_warning("the daemon was killed by signal %d; starting a new one", WTERMSIG(how));
     }
 }

@@ -60,9 +60,9 @@ void notes_raft(void *owner, const struct raft_note *note)
     raft_describe_note(&text, note);
     log_write(is_news(note->kind) ? LOG_INFO : LOG_DEBUG, "raft: %s", line);
     if (note->kind == RAFT_NOTE_FORMED && note->b <= daemon->partner_count) {
-        log_warning(
-            "a new cluster begins without some of its partners. If such a node has the data of an "
-            "earlier cluster, stop this one, and see \"Two clusters have formed\" in recover.md");
+        log_warning("a new cluster is starting without some of its partners. If one of them has "
+                    "the data of an earlier cluster, stop this node, and see \"Two clusters have "
+                    "formed\" in recover.md");
     }
 }
 

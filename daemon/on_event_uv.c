@@ -22,7 +22,7 @@ static void report(struct teller *teller, const struct run_result *failure)
 
     if (failure != NULL) {
         run_explain(failure, why, sizeof why);
-        log_warning("on_event has failed, and is tried again: %s", why);
+        log_warning("on_event failed, will retry: %s", why);
         findings_add(&found, FINDING_ON_EVENT_FAILED, finding_number((uint64_t)failure->exit_code));
     }
     daemon_report(teller->daemon, TOPIC_ON_EVENT, &found);
@@ -68,9 +68,9 @@ static void tell(struct teller *teller, const struct notice *notice, const struc
     run_spec_arg(&spec, "-c");
     run_spec_arg(&spec, "%s", daemon->conf.conf.on_event);
     if (notice->kind == NOTICE_CHANGE) {
-        log_info("on_event is told of epoch %llu", (unsigned long long)notice->epoch);
+        log_info("running on_event for epoch %llu", (unsigned long long)notice->epoch);
     } else {
-        log_info("on_event is told of the verdict %s", verdict_level_name(view->verdict.level));
+        log_info("running on_event for the verdict %s", verdict_level_name(view->verdict.level));
     }
     teller->notice = *notice;
     teller->run = run_start(&daemon->loop, &spec, &events, teller);

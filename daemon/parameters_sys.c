@@ -24,7 +24,7 @@
 #define PATIENCE_MS 5000
 #define NOBODY      65534
 
-#define UNKNOWN "%s does not know this parameter, so it has no effect; "
+#define UNKNOWN "%s does not recognize this parameter, so it has no effect; "
 
 struct server {
     char program[2 * PATH_SIZE];
@@ -169,7 +169,7 @@ static void check_section(struct server *server, const struct node *map, struct 
             continue;
         }
         if (near[0] != '\0') {
-            problem_warning(problems, at, UNKNOWN "do you mean \"%s\"?", server->program, near);
+            problem_warning(problems, at, UNKNOWN "did you mean \"%s\"?", server->program, near);
         } else {
             problem_warning(
                 problems, at, UNKNOWN "correct its name, or remove it", server->program);

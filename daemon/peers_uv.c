@@ -20,7 +20,8 @@ static void on_received(
         move_received(daemon, from_id, bytes, size);
     } else if (daemon->mover != NULL) {
         log_debug(
-            "this node is no member yet, so it ignores peer %016llx", (unsigned long long)from_id);
+            "this node is not a member yet, so it ignores peer %016llx",
+            (unsigned long long)from_id);
     } else if (channel == FRAME_CHANNEL_API) {
         http_received(daemon, from_id, bytes, size);
     } else if (channel == FRAME_CHANNEL_EVENTS) {
@@ -65,7 +66,9 @@ static bool on_peer_renamed(void *owner, const char *listed, const char *own)
 
     for (uint32_t i = 0; i < daemon->partner_count && daemon->mover == NULL; i++) {
         if (text_equal(daemon->partners[i], listed)) {
-            log_info("partner \"%s\" calls itself \"%s\", which is the same address", listed, own);
+            log_info(
+                "partner \"%s\" identifies itself as \"%s\", which is the same address", listed,
+                own);
             text_copy_cut(daemon->partners[i], sizeof daemon->partners[i], own);
             engine_partner_renamed(daemon->engine, daemon_time(), listed, own);
             tell_peers(daemon, true);
@@ -159,9 +162,9 @@ static void tell_retired(struct daemon *daemon)
     if (time_has_lasted(daemon->retired_ms, KEPT_MS, clock_boot_ms()) && !daemon->retired_told) {
         daemon->retired_told = true;
         log_error(
-            "cluster \"%s\" went on without this node, because its majority was lost (%s recover); "
-            "so this node takes no part any more. Its data stay as they are. If it is to join "
-            "again, stop it, save what you need, empty \"%s\" and start it",
+            "cluster \"%s\" lost its majority and continued without this node (%s recover), so "
+            "this node no longer participates. Its data is unchanged. To rejoin, stop the daemon, "
+            "save what you need, empty \"%s\" and start the daemon",
             daemon->conf.conf.scope, CTL_NAME, daemon->data_dir);
     }
 }
@@ -176,8 +179,8 @@ static void tell_left_out(struct daemon *daemon)
     } else if (!daemon->left_out_told && raft_is_voter(raft) && raft_is_left_out(raft)) {
         daemon->left_out_told = true;
         log_error(
-            "this node was removed from cluster \"%s\", so it takes no part any more; if it is to "
-            "join again, stop it, empty \"%s\" and start it; otherwise stop it for good",
+            "this node was removed from cluster \"%s\", and no longer participates; to rejoin, "
+            "stop the daemon, empty \"%s\" and start the daemon; otherwise stop it permanently",
             daemon->conf.conf.scope, daemon->data_dir);
     }
 }
@@ -192,7 +195,7 @@ static void tell_rivals(struct daemon *daemon)
     } else if (!daemon->rivals_told) {
         daemon->rivals_told = true;
         log_error(
-            "no cluster is formed: the nodes \"%s\" and \"%s\" have the same %s; change it in the "
+            "cannot form a cluster: the nodes \"%s\" and \"%s\" have the same %s; change it in the "
             "settings of one of them and restart its daemon",
             rivals.addresses[0], rivals.addresses[1],
             cluster_claim_name((enum cluster_claim)rivals.claim));

@@ -58,7 +58,7 @@ static bool refuses_initdb(void *owner, char why[PG_TEXT_SIZE])
     for (uint32_t i = 0; i < problems.count; i++) {
         if (problems.items[i].is_error) {
             text_print(
-                why, PG_TEXT_SIZE, "%s; after a correction, restart the daemons",
+                why, PG_TEXT_SIZE, "%s; fix this, then restart the daemons",
                 problems.items[i].text);
             return true;
         }

@@ -14,7 +14,7 @@
 #define ANSWER_SIZE 8192
 
 /* A release has started with such a file, so it is taken all the same: see conf/problem.h. */
-#define HAS_MISTAKES "the daemon has taken a file with mistakes; correct them, and reload again:\n"
+#define HAS_MISTAKES "the daemon loaded the file, but it has errors; fix them, and reload again:\n"
 
 #define WAITS "%s " WORDS_RELOAD_WAITS "; run `" CTL_NAME " restart-daemon` there"
 
@@ -41,7 +41,7 @@ void reload_begin(struct daemon *daemon)
 
 static void add_line(char *lines, size_t size, const char *text)
 {
-    static const char more[] = "the log of the daemon has more\n";
+    static const char more[] = "see the daemon's log for more\n";
     const size_t used = strlen(lines);
     struct text rest;
 
@@ -133,7 +133,9 @@ void reload_answer(struct daemon *daemon)
             meaning = ANSWER_RELOAD_FAILED;
         }
         text_addf(
-            &text, "%sPostgreSQL refuses these settings, and all others are in effect:\n%s",
+            &text,
+            "%sPostgreSQL rejects these settings; all others are in effect:\n"
+            "%s",
             meaning == ANSWER_RELOAD_FAILED ? WORDS_RELOAD_FAILED : WORDS_RELOAD_IN_PART, refusals);
         if (last->waiting[0] != '\0') {
             text_addf(&text, "\nBut " WAITS, last->waiting);

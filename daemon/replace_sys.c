@@ -168,8 +168,7 @@ void replace_refuse(const char *why)
     char state[STATE_SIZE];
 
     log_error(
-        "this daemon keeps running, because \"%s\" would not start: %s; correct the installation "
-        "or "
+        "this daemon keeps running, because \"%s\" would not start: %s; fix the installation or "
         "the settings, and replace the daemon again",
         arguments[0], why);
     print_time(moment);

@@ -55,7 +55,7 @@ static void on_written(uv_work_t *work, int status)
     file->is_writing = false;
     if (file->status != STATUS_OK) {
         log_error(
-            "the next daemon will not know of this change to the scheduled restart: %s",
+            "this change to the scheduled restart will be lost if the daemon restarts: %s",
             file->err.text);
     }
 }

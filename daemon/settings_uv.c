@@ -238,8 +238,8 @@ bool settings_configure(void *owner, const char *json, size_t size, struct ha_dy
     conf_effective_destroy(old);
     if (status != STATUS_OK) {
         log_error(
-            "the dynamic configuration cannot be read: %s; PostgreSQL gets the "
-            "defaults, and everything else stays as it was",
+            "could not read the dynamic configuration: %s; PostgreSQL uses the defaults, and "
+            "everything else is unchanged",
             err.text);
         return false;
     }
@@ -420,7 +420,7 @@ enum status settings_take_first(
     daemon_report_problems(&daemon->problems, is_new);
     status = daemon->problems.error_count == 0
                  ? take_first_config(daemon, file->conf.bootstrap.dcs, err)
-                 : ERR(err, INVALID, "no new cluster is made with these settings");
+                 : ERR(err, INVALID, "a new cluster cannot be created with these settings");
     if (status == STATUS_OK && loaded->hard.cluster_id == 0) {
         take_kept_config(daemon);
     }

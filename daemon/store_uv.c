@@ -24,8 +24,8 @@ static void on_store_full(void *owner, const struct err *err)
     const struct daemon *daemon = owner;
 
     log_warning(
-        "raft store: %s; the volume of \"%s\" is full: make room. Until then "
-        "a primary keeps serving, but this node cannot take part in new decisions",
+        "raft store: %s; the volume of \"%s\" is full: free some disk space. Until then, a primary "
+        "keeps serving, but this node cannot take part in cluster decisions",
         err->text, daemon->data_dir);
 }
 
@@ -34,7 +34,7 @@ static void on_store_has_room(void *owner, uint64_t full_ms)
     const struct daemon *daemon = owner;
 
     log_info(
-        "raft store: the volume of \"%s\" has room again, after %llu s", daemon->data_dir,
+        "raft store: the volume of \"%s\" has free space again, after %llu s", daemon->data_dir,
         (unsigned long long)full_ms / 1000);
 }
 

@@ -59,7 +59,7 @@ static void record_request(const struct daemon *daemon, uint64_t id)
         .epoch = daemon->carrier_epoch,
         .kind = EVENT_REQUEST,
         .caller = "vip_switchover",
-        .text = "the floating address has no link, so a switchover was asked for",
+        .text = "the VIP's interface has no link, so a switchover was requested",
     };
 
     text_copy_cut(note.name, sizeof note.name, daemon->conf.conf.name);

@@ -20,7 +20,7 @@ static enum status write_interfaces(const char *data_dir, struct text *text, str
     char path[PATH_SIZE];
 
     if (getifaddrs(&list) != 0) {
-        return ERR(err, IO, "the addresses of this machine are not known: %s", strerror(errno));
+        return ERR(err, IO, "could not list the addresses of this machine: %s", strerror(errno));
     }
     for (const struct ifaddrs *at = list; at != NULL; at = at->ifa_next) {
         char printed[2][IP_TEXT_SIZE];

@@ -93,7 +93,7 @@ static bool has_row(struct link *link, const struct sql_result *result, uint32_t
     if (result->failure != SQL_FAILURE_NONE) {
         (void)ERR(&link->trouble, IO, "%s", result->text);
     } else if (result->row_count != 1 || result->column_count != column_count) {
-        (void)ERR(&link->trouble, INVALID, "the answer of PostgreSQL has an unknown form");
+        (void)ERR(&link->trouble, INVALID, "unexpected response from PostgreSQL");
     } else {
         return true;
     }
@@ -123,7 +123,7 @@ static void sum_up(struct link *link, const struct err *of_files)
         link->lasting.text[0] = '\0';
     } else if (time_since(clock_boot_ms(), link->well_ms) >= PATIENCE_MS) {
         if (link->lasting.text[0] == '\0') {
-            log_warning("the logins of PgBouncer are not kept up to date: %s", trouble->text);
+            log_warning("could not keep PgBouncer's authentication up to date: %s", trouble->text);
         }
         link->lasting = *trouble;
     }
@@ -241,13 +241,13 @@ static void on_rules(void *owner, const struct sql_result *result)
     } else if (!is_loaded(pgbouncer_auth, result)) {
         (void)ERR(
             &link->trouble, INVALID,
-            "that file has a mistake, or has changed since the last reload; see pg_hba_file_rules "
+            "that file has an error, or has changed since the last reload; check pg_hba_file_rules "
             "on the primary, and run SELECT pg_reload_conf() there");
     } else if (cell(result, POOLER_RULES_INTERFACES)[0] == '\0') {
         (void)ERR(
             &link->trouble, NOT_FOUND,
-            "the primary's daemon does not tell its networks; it needs pgbouncer_nodes in the "
-            "configuration");
+            "the primary's daemon does not report its networks; that requires pgbouncer_nodes in "
+            "the configuration");
     } else {
         files->hba = strdup(cell(result, POOLER_RULES_FILE));
         files->interfaces = strdup(cell(result, POOLER_RULES_INTERFACES));
@@ -307,7 +307,7 @@ static void on_role_changed(void *owner, const struct sql_result *result)
     struct pgbouncer_auth *pgbouncer_auth = owner;
 
     if (result->failure == SQL_FAILURE_NONE) {
-        log_info("the role " POOLER_ROLE " is now as pgbouncer_nodes asks for");
+        log_info("the role " POOLER_ROLE " was updated to match pgbouncer_nodes");
     } else {
         (void)ERR(&pgbouncer_auth->here.trouble, IO, "%s", result->text);
     }
@@ -357,7 +357,7 @@ static bool keep_role(struct pgbouncer_auth *pgbouncer_auth, const struct sql_re
     if (password[0] == '\0') {
         (void)ERR(
             &pgbouncer_auth->here.trouble, NOT_FOUND,
-            "its password follows from that of the role \"%s\", which has none; give it one",
+            "its password is derived from that of the role \"%s\", which has none; set one",
             replicator(pgbouncer_auth));
         return false;
     }

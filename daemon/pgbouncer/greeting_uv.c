@@ -87,7 +87,7 @@ static void hang_up(struct greeting *greeting)
 static void fail(struct greeting *greeting, const char *why)
 {
     if (++greeting->failure_count == 2) {
-        log_warning("PgBouncer may tell new clients old values of parameters: %s", why);
+        log_warning("PgBouncer may report outdated parameter values to new clients: %s", why);
     }
     greeting->rest_end_ms = greeting->failure_count < 2 ? 0 : clock_boot_ms() + REST_MS;
     greeting->step = STEP_NONE;
@@ -123,7 +123,8 @@ static void on_file_done(uv_work_t *work, int status)
     } else if (greeting->status != STATUS_OK) {
         fail(greeting, greeting->err.text);
     } else if (!text_equal(greeting->known, greeting->text)) {
-        log_info("the primary tells new sessions other parameters, so PgBouncer must reconnect");
+        log_info("the parameters that the primary reports to new sessions changed, so PgBouncer "
+                 "must reconnect");
         greeting->step = STEP_RECONNECT;
         pgbouncer_reconnect(greeting->daemon->pgbouncer);
     } else {
@@ -159,7 +160,7 @@ static const char *find_failure(const struct sql_result *result, uint32_t cell_c
     if (result->failure != SQL_FAILURE_NONE) {
         return result->text;
     }
-    return has_cells(result, cell_count) ? NULL : "the answer of PostgreSQL has an unknown form";
+    return has_cells(result, cell_count) ? NULL : "unexpected response from PostgreSQL";
 }
 
 static void on_greeting(void *owner, const struct sql_result *result)
@@ -219,7 +220,7 @@ static void on_occasion(void *owner, const struct sql_result *result)
         return;
     }
     if (failure != NULL && text_equal(result->sqlstate, "42501") && !greeting->may_not_read_roles) {
-        log_warning("PgBouncer's new clients do not follow ALTER ROLE ... SET: %s", failure);
+        log_warning("ALTER ROLE ... SET does not reach new PgBouncer clients: %s", failure);
         greeting->may_not_read_roles = true;
     } else if (failure != NULL) {
         fail(greeting, failure);

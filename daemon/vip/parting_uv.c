@@ -169,12 +169,12 @@ static void on_done(void *context)
     parting->is_working = false;
     if (parting->reset_count > 0) {
         log_info(
-            "vip: the address has left this node, which ends %u sessions that were still at it",
+            "vip: the VIP has left this node; resetting %u connections that still used it",
             parting->reset_count);
     }
     if (parting->status != STATUS_OK && !parting->has_warned) {
         parting->has_warned = true;
-        log_warning("vip: sessions may hang until a node has the address: %s", parting->err.text);
+        log_warning("vip: sessions may hang until a node holds the VIP: %s", parting->err.text);
     }
     if (parting->is_closing) {
         wind_down(parting);

@@ -72,9 +72,10 @@ static bool send_to_client(
 
     if (error != 0) {
         ip_print(&session->client, client, sizeof client);
-        pass->status = ERR(
-            pass->err, IO, "a segment to %s was not sent (%s); look at the firewall and the routes",
-            client, strerror(error));
+        pass->status =
+            ERR(pass->err, IO,
+                "could not send a TCP segment to %s (%s); check the firewall and the routes",
+                client, strerror(error));
     }
     return error == 0;
 }
@@ -183,9 +184,9 @@ enum status reset_sessions(
     if (count > 0) {
         pass.fd = open_ear(doors);
         if (pass.fd == -1) {
-            pass.status =
-                ERR(err, REFUSED, "the daemon gets no packet socket (%s); it needs CAP_NET_RAW",
-                    strerror(errno));
+            pass.status = ERR(
+                err, REFUSED, "could not open a packet socket (%s); the daemon needs CAP_NET_RAW",
+                strerror(errno));
         } else {
             ask_clients(&pass, places, count);
             (void)close(pass.fd);

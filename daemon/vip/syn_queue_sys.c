@@ -84,16 +84,16 @@ static enum status make_table(struct syn_queue *queue, struct err *err)
 
     if (error != 0) {
         return ERR(
-            err, IO, "the kernel gives the daemon no queue for packets (%s); it needs %s",
-            strerror(error), error == EPERM ? "CAP_NET_ADMIN" : "the module nfnetlink_queue");
+            err, IO, "could not create a packet queue (%s); the daemon needs %s", strerror(error),
+            error == EPERM ? "CAP_NET_ADMIN" : "the module nfnetlink_queue");
     }
     error = syn_rules_create(
         queue->rules_fd, queue->number, queue->addresses.items, queue->addresses.count);
     if (error != 0) {
         return ERR(
             err, IO,
-            "the kernel refuses the daemon's table of nftables (%s); it needs Linux 5.12 or "
-            "newer, with the modules nf_tables and nft_queue",
+            "could not create the daemon's nftables table (%s); this requires Linux 5.12 or later, "
+            "with the modules nf_tables and nft_queue",
             strerror(error));
     }
     if (netlink_has_tracking()) {
@@ -115,8 +115,7 @@ enum status syn_queue_open(
         queue->packets_fd = netlink_open();
     }
     if (queue->packets_fd == -1) {
-        status =
-            ERR(err, IO, "the daemon gets no socket to the packet filter (%s)", strerror(errno));
+        status = ERR(err, IO, "could not open a netfilter socket (%s)", strerror(errno));
     } else {
         status = make_table(queue, err);
     }
@@ -132,7 +131,8 @@ enum status syn_queue_hold(
     const int error = syn_rules_add_port(queue->rules_fd, queue->number, port, most_ms);
 
     if (error != 0) {
-        return ERR(err, IO, "the kernel refuses a rule for port %u (%s)", port, strerror(error));
+        return ERR(
+            err, IO, "could not add an nftables rule for port %u (%s)", port, strerror(error));
     }
     return STATUS_OK;
 }
@@ -273,8 +273,8 @@ static enum status pass_on(
     if (is_sent && queue->nat_error != 0) {
         return ERR(
             err, IO,
-            "a SYN was not sent on to the next primary, because the kernel refuses the rule that "
-            "exempts it from NAT (%s); it needs the module nft_ct",
+            "could not forward a SYN to the next primary, because the kernel rejected the rule "
+            "that exempts it from NAT (%s); the module nft_ct is required",
             strerror(queue->nat_error));
     }
     error = is_sent ? send_on(&packet->syn) : accept_here(queue, packet);
@@ -284,12 +284,11 @@ static enum status pass_on(
     if (is_sent) {
         return ERR(
             err, IO,
-            "a SYN was not sent on to the next primary (%s); let the firewall pass outgoing "
-            "packets "
-            "for the floating address",
+            "could not forward a SYN to the next primary (%s); allow outgoing packets for the VIP "
+            "in the firewall",
             strerror(error));
     }
-    return ERR(err, IO, "the kernel did not take a SYN back (%s)", strerror(error));
+    return ERR(err, IO, "could not return a SYN to the kernel (%s)", strerror(error));
 }
 
 enum status syn_queue_release(

@@ -159,7 +159,7 @@ static enum status list_sessions(
     list->cost_us = thread_us() - began_us;
     if (error != 0) {
         return ERR(
-            err, IO, "the kernel lists no connections (%s); it needs the module tcp_diag",
+            err, IO, "could not list TCP connections (%s); the module tcp_diag is required",
             strerror(error));
     }
     return STATUS_OK;
@@ -300,8 +300,8 @@ static enum status explain_refused_entry(int error, struct err *err)
 {
     return ERR(
         err, IO,
-        "the firewall may take the answers of clients for new connections, because the "
-        "kernel refuses an entry (%s); it needs the module nf_conntrack_netlink",
+        "the firewall may treat replies from clients as new connections, because the kernel "
+        "rejected a conntrack entry (%s); the module nf_conntrack_netlink is required",
         strerror(error));
 }
 
@@ -340,7 +340,7 @@ enum status tickle_try(const struct tickle_doors *doors, struct err *err)
 
         if (fd == -1) {
             return ERR(
-                err, REFUSED, "the daemon gets no raw socket (%s); it needs CAP_NET_RAW",
+                err, REFUSED, "could not open a raw socket (%s); the daemon needs CAP_NET_RAW",
                 strerror(errno));
         }
         (void)close(fd);
@@ -416,8 +416,8 @@ static enum status explain_unsent(const struct tickle_session *session, int erro
 
     ip_print(&session->client, client, sizeof client);
     return ERR(
-        err, IO, "a segment to %s was not sent (%s); look at the firewall and the routes", client,
-        strerror(error));
+        err, IO, "could not send a TCP segment to %s (%s); check the firewall and the routes",
+        client, strerror(error));
 }
 
 static bool needs_segment(

@@ -369,7 +369,7 @@ static void work_look(uv_work_t *work)
         job->size = tickle_encode(&job->head, list.sessions, job->bytes);
         if (job->head.count < list.found) {
             job->status =
-                ERR(&job->err, REFUSED, "a report has room for only %u of the %u sessions",
+                ERR(&job->err, REFUSED, "only %u of the %u sessions fit in a report",
                     job->head.count, list.found);
         }
     }
@@ -461,7 +461,7 @@ static void plan_probes(struct tickle *tickle, uint64_t now_ms)
     tickle->probes->end_ms = tickle->probes->due_ms + PROBES_MOST_MS;
     if (tickle->probes->plan.clients.count > 0) {
         log_info(
-            "vip: probing %u client addresses for sessions that the lost primary did not report",
+            "vip: probing %u client addresses for sessions that the failed primary did not report",
             tickle->probes->plan.clients.count);
     }
 }
@@ -472,7 +472,7 @@ static void end_probes(struct tickle *tickle, bool is_done)
 
     if (!is_done || probes->failure.text[0] != '\0') {
         log_warning(
-            "vip: sent %u probes, but sessions of the lost primary may still hang: %s",
+            "vip: sent %u probes, but sessions of the failed primary may still hang: %s",
             probes->sent,
             is_done ? probes->failure.text : "the others were not sent within ten minutes");
     } else if (probes->plan.clients.count > 0) {
@@ -543,7 +543,7 @@ static void end_round(struct rounds *rounds, uint64_t now_ms)
     const uint32_t slow = rounds->number < QUICK_ROUNDS ? 0 : rounds->number - QUICK_ROUNDS + 1;
 
     if (rounds->number == 0 && rounds->sent > 0) {
-        log_info("vip: this node ends %u sessions that the last primary has left", rounds->sent);
+        log_info("vip: resetting %u connections left by the previous primary", rounds->sent);
     }
     *rounds = (struct rounds){
         .number = rounds->number + 1,
