@@ -60,9 +60,9 @@ static void reset_with(struct guard_client *client, const char *what, int uv_sta
     struct err *err = &client->down_err;
 
     if (uv_status == UV_ENOENT || uv_status == UV_ECONNREFUSED) {
-        ERR(err, NOT_FOUND, "no guard listens at \"%s\"", client->path);
+        ERR(err, NOT_FOUND, "no guard is listening on \"%s\"", client->path);
     } else if (uv_status == UV_EOF) {
-        ERR(err, IO, "the guard has closed the connection");
+        ERR(err, IO, "the guard closed the connection");
     } else {
         ERR(err, IO, "could not %s the guard: %s", what, uv_strerror(uv_status));
     }

@@ -62,29 +62,29 @@ enum guard_type {
 
 /* Why the guard refuses a request. The numbers are on the wire, so add new reasons only at the
  * end. */
-#define GUARD_REFUSAL_MAP(X)                                                      \
-    X(NONE, "accepted")                                                           \
-    X(TREE_LEFT, "processes of a PostgreSQL are left")                            \
-    X(EPOCH_NEEDED, "a writable start needs an epoch")                            \
-    X(EPOCH_UNWANTED, "a standby start takes epoch 0")                            \
-    X(EPOCH_LOW, "the request is older than the last change of primary")          \
-    X(EPOCH_ENDED, "this node's term as the primary has ended")                   \
-    X(FENCED, "the fencing of this primary has begun")                            \
-    X(NOT_ARMED, "this node has no lease for this term as the primary")           \
-    X(NOT_RUNNING, "PostgreSQL is not running")                                   \
-    X(ENDING, "what is left of PostgreSQL is being killed")                       \
-    X(DEADLINE_PAST, "the primary's lease has run out, or is about to")           \
-    X(DEADLINE_INVALID, "the fence is behind the deadline, or it is too far off") \
-    X(WATCHDOG, "the watchdog is required and cannot be used")                    \
-    X(EXECUTE, "the program could not be started")                                \
-    X(ADOPT, "the process is not one to adopt")                                   \
-    X(LEAVING, "the guard is about to exit")                                      \
-    X(UNKNOWN, "the guard does not know this request")                            \
-    X(FREED, "this pause has ended on this node: resume, and pause again")        \
-    X(ENDED_BEFORE, "PostgreSQL had ended before this pause")                     \
-    X(ADDRESS, "the address cannot be set")                                       \
-    X(NOT_FROZEN, "PostgreSQL is not frozen")                                     \
-    X(FROZEN_AGAIN, "the clock has jumped since the daemon heard of the freeze")
+#define GUARD_REFUSAL_MAP(X)                                                     \
+    X(NONE, "accepted")                                                          \
+    X(TREE_LEFT, "PostgreSQL processes are still running")                       \
+    X(EPOCH_NEEDED, "a writable start needs an epoch")                           \
+    X(EPOCH_UNWANTED, "a standby start takes epoch 0")                           \
+    X(EPOCH_LOW, "the request is older than the last change of primary")         \
+    X(EPOCH_ENDED, "this node's term as the primary has ended")                  \
+    X(FENCED, "this primary is already being fenced")                            \
+    X(NOT_ARMED, "this node has no lease for this term as the primary")          \
+    X(NOT_RUNNING, "PostgreSQL is not running")                                  \
+    X(ENDING, "the remaining PostgreSQL processes are being killed")             \
+    X(DEADLINE_PAST, "the primary's lease has expired, or is about to")          \
+    X(DEADLINE_INVALID, "the fence time is after the deadline, or too far away") \
+    X(WATCHDOG, "the watchdog is required and cannot be used")                   \
+    X(EXECUTE, "the program could not be started")                               \
+    X(ADOPT, "the process cannot be adopted")                                    \
+    X(LEAVING, "the guard is about to exit")                                     \
+    X(UNKNOWN, "the guard does not recognize this request")                      \
+    X(FREED, "this pause has ended on this node: resume, and pause again")       \
+    X(ENDED_BEFORE, "PostgreSQL had exited before this pause")                   \
+    X(ADDRESS, "the address cannot be set")                                      \
+    X(NOT_FROZEN, "PostgreSQL is not frozen")                                    \
+    X(FROZEN_AGAIN, "the clock jumped after the daemon learned of the freeze")
 
 enum guard_refusal {
 #define X(code, text) GUARD_REFUSAL_##code,

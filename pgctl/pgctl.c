@@ -241,11 +241,11 @@ const char *pg_doubt_reason(uint64_t doubt)
     case PG_DOUBT_FILE_COPY:
         return "a database was created or moved while its files were copied or rewound";
     case PG_DOUBT_WAL_CHANGED:
-        return "the primary has sent other WAL than it had replayed, as when one of them has "
-               "returned to a snapshot or an old copy";
+        return "the primary sent WAL that differs from what it had replayed, as happens when one "
+               "of them is reverted to a snapshot or an old copy";
     case PG_DOUBT_SIGNAL_REPLACED:
-        return "somebody has replaced its standby.signal, so it may have run as a primary";
+        return "its standby.signal was replaced, so it may have run as a primary";
     default:
-        return "a newer release has found a reason";
+        return "a newer release detected a problem";
     }
 }

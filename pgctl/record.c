@@ -143,7 +143,7 @@ enum status record_parse(const char *text, struct pg_record *record, struct err 
     }
     if (!parse_fields(text, record) || record->data_dir_id == 0) {
         *record = (struct pg_record){0};
-        return ERR(err, INVALID, "the data directory's record is not understood");
+        return ERR(err, INVALID, "the data directory's record could not be parsed");
     }
     return STATUS_OK;
 }

@@ -49,7 +49,7 @@ const char *slot_care_why_left_out(enum slot_care care)
         return "hot_standby_feedback is set to off";
     }
     if (care == SLOT_CARE_NO_ROOM) {
-        return "max_replication_slots leaves no room beside the slots of the members";
+        return "max_replication_slots is too low for it in addition to the members' slots";
     }
     return care == SLOT_CARE_LOST ? "it is lost" : NULL;
 }

@@ -207,7 +207,7 @@ enum status files_mark_waiting(const struct files *files, const char *name, stru
     return found == FILES_WAL_REMOVED ? ERR(err, NOT_FOUND, "%s has been removed", name) : status;
 }
 
-#define OTHER_CONTENTS "the file in the archive has other contents"
+#define OTHER_CONTENTS "the file in the archive has different contents"
 
 static bool have_same_bytes(FILE *a, FILE *b)
 {

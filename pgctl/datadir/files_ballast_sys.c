@@ -73,7 +73,7 @@ static enum status keep(const struct ballast *ballast, uint64_t segment_bytes, s
     int fd;
 
     if (statvfs(ballast->parent, &volume) != 0) {
-        return files_sys_err(err, "look at", ballast->parent);
+        return files_sys_err(err, "stat", ballast->parent);
     }
     bytes = u64_min(
         (uint64_t)volume.f_blocks / VOLUME_PARTS * volume.f_frsize,
@@ -123,7 +123,7 @@ static void release(const struct ballast *ballast, uint64_t segment_bytes)
         log_warning("could not shrink the reserve file \"%s\": %s", ballast->path, strerror(errno));
     } else {
         log_warning(
-            "the disk is full, so %llu kB of the reserve file \"%s\" are released for recovery",
+            "the disk is full, so %llu kB of the reserve file \"%s\" were released for recovery",
             (unsigned long long)(freed_bytes / 1024), ballast->path);
     }
     if (fd != -1) {

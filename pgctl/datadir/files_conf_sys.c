@@ -126,8 +126,8 @@ static enum status keep_added(
     }
     if (status == STATUS_OK) {
         log_info(
-            "somebody has added lines to %s, and they are moved to %s. To change a parameter that "
-            "the settings of " PRODUCT_NAME " name, use " CTL_NAME " edit-config",
+            "lines that were added to %s were moved to %s. To change a parameter that is set in "
+            "the settings of " PRODUCT_NAME ", use " CTL_NAME " edit-config",
             names->conf, names->base);
     }
     free(base);
@@ -147,8 +147,8 @@ static enum status replace_base(
         status = write_in(files->config_dir, before, old, err);
         if (status == STATUS_OK) {
             log_info(
-                "somebody has replaced a generated file; the new one is now %s, and %s keeps the "
-                "one before",
+                "a generated file was replaced; the replacement is now %s, and the previous "
+                "version is saved as %s",
                 base, before);
         }
     }
@@ -206,9 +206,8 @@ static void tell_removed(const char *text, const char *stripped)
             !text_starts_with(bytes, SETTINGS_CLOSED_LINE) &&
             strncasecmp(line.name.text, "primary_", strlen("primary_")) != 0) {
             log_warning(
-                "this line is removed from " AUTO_CONF
-                ", because only the settings of the daemon may "
-                "set that parameter: %.*s",
+                "removed this line from " AUTO_CONF
+                ", because that parameter may be set only in the daemon's settings: %.*s",
                 (int)strcspn(bytes, "\n"), bytes);
         }
     }
@@ -393,7 +392,7 @@ static enum status flatten(
         }
         text = rest;
     }
-    return text_overflowed(out) ? ERR(err, FULL, "they have more than 1 MB") : status;
+    return text_overflowed(out) ? ERR(err, FULL, "they exceed 1 MB") : status;
 }
 
 /* A clone gets only the data directory, and Debian's conf.d lies outside of it. This server does
@@ -413,7 +412,8 @@ static void write_flat_copy(const struct files *files, const struct names *names
         status = flatten(files, base, &out, &err);
         if (status != STATUS_OK ||
             write_in(files->data_dir, FLAT_BACKUP, flat, &err) != STATUS_OK) {
-            log_warning("a clone of this node may lack the files of include_dir: %s", err.text);
+            log_warning(
+                "a clone of this node may be missing the files in include_dir: %s", err.text);
         }
         free(flat);
     }
@@ -624,7 +624,7 @@ static enum status comment_out(
     char *made;
 
     if (strlen(text) != line.file_bytes || stat(path, &info) == -1) {
-        return ERR(err, REFUSED, "\"%s\" is being changed, or is no text", path);
+        return ERR(err, REFUSED, "\"%s\" is being modified, or is not a text file", path);
     }
     made = malloc(size);
     if (made == NULL) {
@@ -1030,8 +1030,8 @@ static enum status take_better_hba(const struct files *files, const char *user, 
     if (status == STATUS_OK && hba_ask_file(own, user, NULL) == HBA_REFUSED &&
         hba_ask_file(better, user, NULL) != HBA_REFUSED) {
         log_info(
-            "%s/pg_hba.conf lets no replica in, so this node gets that of the primary; the old one "
-            "is now " HBA_BEFORE,
+            "%s/pg_hba.conf allows no replication connections, so it is replaced by the primary's; "
+            "the old file is saved as " HBA_BEFORE,
             files->config_dir);
         status = write_in(files->config_dir, HBA_BEFORE, own, err);
         if (status == STATUS_OK) {
@@ -1126,8 +1126,8 @@ static enum status write_inherited_hba(
         free(joined);
         return ERR(
             err, FULL,
-            "bootstrap.pg_hba and %s/pg_hba.conf together have more than %zu bytes; put the lines "
-            "that this cluster needs into postgresql.pg_hba",
+            "bootstrap.pg_hba and %s/pg_hba.conf together exceed %zu bytes; put the rules that "
+            "this cluster needs in postgresql.pg_hba",
             files->config_dir, CONF_LIMIT_BYTES);
     }
     files_act_begin(files);

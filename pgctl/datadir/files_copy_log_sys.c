@@ -96,7 +96,7 @@ static enum status start_reader(const struct files_copy_log *copy, int inlet, st
     int rc;
 
     if (mkfifo(copy->outlet, 0600) == -1 && errno != EEXIST) {
-        return files_sys_err(err, "make the pipe", copy->outlet);
+        return files_sys_err(err, "create the pipe", copy->outlet);
     }
     outlet = open_pipe(copy->outlet, O_RDWR);
     if (outlet == -1) {
@@ -111,7 +111,7 @@ static enum status start_reader(const struct files_copy_log *copy, int inlet, st
     spawn_await(pid); /* It goes into the background at once. */
     rc = spawn_reap(pid);
     return rc == 0 ? STATUS_OK
-                   : ERR(err, IO, "\"%s --copy-log\" has ended with status %d", copy->program, rc);
+                   : ERR(err, IO, "\"%s --copy-log\" exited with status %d", copy->program, rc);
 }
 
 /* PostgreSQL would soon wait for a reader that somebody has stopped. One that runs is not affected.
@@ -161,7 +161,7 @@ enum status files_begin_copy_log(
     files_act_begin(files);
     (void)unlink(copy->inlet); /* If it stays, the next call says so. */
     if (mkfifo(copy->inlet, 0600) == -1) {
-        status = files_sys_err(err, "make the pipe", copy->inlet);
+        status = files_sys_err(err, "create the pipe", copy->inlet);
     }
     real = realpath(copy->inlet, NULL);
     if (status == STATUS_OK &&

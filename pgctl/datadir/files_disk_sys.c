@@ -84,8 +84,8 @@ bool files_use_reserve(const struct files *files)
         return false;
     }
     log_warning(
-        "the volume of \"%s\" has no free blocks or no free inodes, so the daemon uses its "
-        "reserve: make room",
+        "the volume of \"%s\" has no free blocks or inodes, so the daemon is using its reserve: "
+        "free some disk space",
         files->data_dir);
     return true;
 }
@@ -129,9 +129,10 @@ static enum status try_tablespace(
     if (fd != -1) {
         (void)close(fd);
     }
-    return cause == EIO ? ERR(err, CORRUPT, "the disk of the tablespace pg_tblspc/%.20s fails: %s",
-                              name, strerror(cause))
-                        : STATUS_OK;
+    return cause == EIO
+               ? ERR(err, CORRUPT, "the disk of the tablespace pg_tblspc/%.20s is failing: %s",
+                     name, strerror(cause))
+               : STATUS_OK;
 }
 
 enum status files_try_tablespaces(const struct files *files, struct err *err)

@@ -78,7 +78,7 @@ static bool is_in_the_way(const struct lock *lock)
 
 static enum status remove_lock(const char *path, struct err *err)
 {
-    log_info("\"%s\" is removed: its server is gone, and no other one would start", path);
+    log_info("removed \"%s\": its server is gone, and it would keep a new one from starting", path);
     return file_remove(path, err);
 }
 

@@ -104,7 +104,7 @@ static enum status make_room(const char *root, uint64_t segments_max, struct err
         segments = status == STATUS_OK ? count_segments(dir) : 0;
         kept += segments;
         if (segments > 0 && kept > segments_max) {
-            log_warning("the WAL in \"%s\" is removed, because of lost_wal_keep_size", dir);
+            log_warning("removing the WAL in \"%s\" to stay within lost_wal_keep_size", dir);
             status = files_each(dir, remove_segment, NULL, err);
         }
     }
@@ -183,7 +183,7 @@ static enum status find_first(const char *wal_dir, struct files_lost *lost, stru
             return STATUS_OK;
         }
     }
-    return ERR(err, NOT_FOUND, "the WAL is not there any more");
+    return ERR(err, NOT_FOUND, "the WAL no longer exists");
 }
 
 static enum status copy_segments(
@@ -214,7 +214,7 @@ static enum status copy_wal(const char *wal_dir, const struct files_lost *lost, 
     if (copy_segments(wal_dir, lost, err) == STATUS_OK) {
         return STATUS_OK;
     }
-    log_warning("WAL that only this node has is not kept: %s", err->text);
+    log_warning("could not save the WAL that exists only on this node: %s", err->text);
     return files_each(lost->dir, remove_segment, NULL, err);
 }
 
@@ -274,7 +274,7 @@ static enum status begin(const struct files *files, struct files_lost *lost, str
     /* pg_waldump would not say that it cannot write its list. */
     if (status == STATUS_OK && !lost->report.is_spare && files_lacks_room(lost->dir, LIST_BYTES)) {
         (void)rmdir(lost->dir); /* It stays if it has a copy of the WAL. */
-        status = ERR(err, FULL, "\"%s\" has no room for a report", lost->dir);
+        status = ERR(err, FULL, "not enough disk space in \"%s\" for a report", lost->dir);
     }
     files_act_end(files);
     return status;
@@ -288,7 +288,8 @@ enum status files_begin_lost(const struct files *files, struct files_lost *lost,
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
         return status;
     }
-    log_warning("%s; so the report goes to \"%s\", without WAL", err->text, files->spare_lost_dir);
+    log_warning(
+        "%s; writing the report to \"%s\" instead, without WAL", err->text, files->spare_lost_dir);
     lost->report.is_spare = true;
     lost->keep_bytes = 0; /* WAL must not fill the disk of the Raft store. */
     return begin(files, lost, err);
@@ -301,7 +302,7 @@ static void cut_list(FILE *lines, long size, const char *path)
             "The list is too long, and ends here. The report counts all transactions.\n", lines) ==
             EOF ||
         fflush(lines) == EOF) {
-        log_warning("cannot shorten \"%s\": %s", path, strerror(errno));
+        log_warning("could not truncate \"%s\": %s", path, strerror(errno));
     }
 }
 
@@ -329,7 +330,7 @@ static enum status count_transactions(struct files_lost *lost, struct err *err)
     }
     /* pg_waldump does not sync its list, and the WAL may be gone soon. The count is still good. */
     if (fsync(fileno(lines)) == -1) {
-        log_warning("cannot sync \"%s\": %s", lost->list, strerror(errno));
+        log_warning("could not sync \"%s\": %s", lost->list, strerror(errno));
     }
     (void)fclose(lines);
     return STATUS_OK;
@@ -346,7 +347,7 @@ static enum status remove_oldest(const char *root, struct err *err)
 
         status = files_path(dir, root, names[i]->d_name, err);
         if (status == STATUS_OK) {
-            log_warning("\"%s\" is removed, because only %d reports are kept", dir, PG_LOST_MAX);
+            log_warning("removing \"%s\", because only %d reports are kept", dir, PG_LOST_MAX);
             status = file_remove_tree(dir, err);
         }
     }
@@ -381,8 +382,7 @@ enum status files_finish_lost(const struct files *files, struct files_lost *lost
         log_warning("%s", why.text);
     }
     if (status == STATUS_OK && lost->is_unlisted && lost->report.transactions == 0) {
-        status =
-            ERR(err, IO, "pg_waldump has failed; a copy of the WAL may be in \"%s\"", lost->dir);
+        status = ERR(err, IO, "pg_waldump failed; a copy of the WAL may be in \"%s\"", lost->dir);
     }
     if (status == STATUS_OK) {
         status = lost->report.transactions > 0 ? write_report(lost, err)

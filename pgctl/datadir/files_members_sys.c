@@ -34,7 +34,7 @@ enum status files_write_members(
     files_act_begin(files);
     status = files_ask_server(files, pid, &socket) == FILES_SERVER_READY
                  ? file_replace_if_changed(path, text, strlen(text), files_mode_at(path), NULL, err)
-                 : ERR(err, NOT_FOUND, "PostgreSQL does not run in the data directory");
+                 : ERR(err, NOT_FOUND, "PostgreSQL is not running in the data directory");
     files_act_end(files);
     return status;
 }

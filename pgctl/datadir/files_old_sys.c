@@ -370,7 +370,7 @@ enum status files_drop_old(const struct files *files, struct err *err)
     enum status status = STATUS_OK;
 
     if (find_shelf(old, 0, &shelf)) {
-        log_info("the old files in \"%s\" are removed", shelf.dir);
+        log_info("removing the old files in \"%s\"", shelf.dir);
         status = read_list(old, err);
         if (status == STATUS_OK && !is_in_state(old, DROPPED)) {
             status = set_state(old, DROPPED, err);
@@ -413,7 +413,8 @@ static enum status remove_copy(const struct old *old, struct err *err)
     for (uint32_t i = 0; i < old->count && status == STATUS_OK; i++) {
         if (old->folders[i].kind != FOLDER_NEW && !find_shelf(old, i, &shelf)) {
             status =
-                ERR(err, IO, "those of \"%s\" are gone: mount its disk, or run `" WORDS_REINIT "`",
+                ERR(err, IO,
+                    "the files of \"%s\" are missing: mount its disk, or run `" WORDS_REINIT "`",
                     old->folders[i].path);
         }
     }
@@ -443,10 +444,11 @@ static enum status put_back(struct old *old, struct err *err)
         status = files_clear_partial(files, err);
     }
     if (status != STATUS_OK) {
-        err_add_context(err, "the old files cannot be put back");
+        err_add_context(err, "could not restore the old files");
         return status;
     }
-    log_info("the clone did not end, so the old files are back in \"%s\"", files->data_dir);
+    log_info(
+        "the clone did not finish, so the old files were moved back to \"%s\"", files->data_dir);
     status = set_state(old, DROPPED, err);
     return status == STATUS_OK ? remove_shelves(old, err) : status;
 }
@@ -459,8 +461,8 @@ static enum status leave_alone(const struct old *old, struct err *err)
 
     if (find_shelf(old, 0, &shelf)) {
         log_warning(
-            "the data directory has a whole database, so the files from before its last clone stay "
-            "in \"%s\": remove them if nobody needs them",
+            "the data directory contains a complete database, so the files from before its last "
+            "clone are left in \"%s\": remove them if you do not need them",
             shelf.dir);
     }
     return set_state(old, NULL, err);
@@ -552,7 +554,7 @@ enum status files_check_room(
         text_copy_cut(room->dir, sizeof room->dir, files->data_dir);
         room->bytes = files_free_bytes(files->data_dir);
     } else if (status == STATUS_OK) {
-        status = ERR(err, FULL, "\"%s\" has no room for a second copy", room->dir);
+        status = ERR(err, FULL, "\"%s\" does not have enough space for a second copy", room->dir);
     }
     files_act_end(files);
     free(old);
@@ -586,10 +588,10 @@ static enum status make_shelves(const struct old *old, bool needs_empty, struct 
         status = make_shelf(old, i, err);
     }
     if (status == STATUS_OK && needs_empty && is_any_inside(old)) {
-        status = ERR(err, REFUSED, "the old files cannot leave their folder");
+        status = ERR(err, REFUSED, "the old files cannot be moved out of their directory");
     }
     if (status != STATUS_OK && remove_shelves(old, &ignored) != STATUS_OK) {
-        log_warning("an empty directory stays: %s", ignored.text);
+        log_warning("could not remove an empty directory: %s", ignored.text);
     }
     return status;
 }

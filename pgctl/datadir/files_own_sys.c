@@ -158,7 +158,7 @@ static char *read_configuration(const struct files *files, const char *settings)
         free(text);
     }
     if (worst != STATUS_OK) {
-        log_warning("not all of the configuration of PostgreSQL can be read: %s", err.text);
+        log_warning("could not read all of PostgreSQL's configuration: %s", err.text);
     }
     free((void *)reading.paths);
     if (fclose(out) != 0) {
@@ -248,7 +248,8 @@ static enum status refuse_if_inside(
     const char *link, const char *name, const void *context, struct err *err)
 {
     (void)name;
-    return files_lies_in(link, context) ? ERR(err, REFUSED, "\"%s\" leads there", link) : STATUS_OK;
+    return files_lies_in(link, context) ? ERR(err, REFUSED, "\"%s\" points there", link)
+                                        : STATUS_OK;
 }
 
 /* People do put WAL and tablespaces into the data directory. */
@@ -287,15 +288,15 @@ static enum status return_entry(
     }
     if (stash->gives_way && files_has_entry(target)) {
         log_info(
-            "no setting names \"%s\", so it counts as a part of the database, and stays as the "
-            "database has it",
+            "no setting refers to \"%s\", so it is treated as part of the database, and the "
+            "database's version is kept",
             target);
         return discard(stash, path, err);
     }
     if (files_is_users_dir(stash->files, target) && holds_database(stash->files, target)) {
         log_warning(
-            "\"%s\" has WAL or a tablespace now, so what this node had there comes back with the "
-            "ending " OWNED_STASH_ENDING,
+            "\"%s\" now contains WAL or a tablespace, so this node's previous contents are "
+            "restored with the suffix " OWNED_STASH_ENDING,
             target);
         if (!path_print(
                 target, sizeof target, "%s/%s" OWNED_STASH_ENDING, stash->files->data_dir, name)) {
@@ -357,7 +358,7 @@ static enum status lend_entry(
         status = status != STATUS_OK ? status : files_copy_tree(real, target, NULL, err);
     }
     if (status != STATUS_OK) {
-        log_warning("\"%s\" is missing until the data directory is whole: %s", name, err->text);
+        log_warning("\"%s\" is missing until the data directory is complete: %s", name, err->text);
     }
     return STATUS_OK;
 }
@@ -422,8 +423,8 @@ static enum status stash_entry(
     bytes = files_measure_tree(path);
     if (bytes > SMALL_BYTES && files_lacks_room(dir, bytes + SPARED_BYTES)) {
         log_warning(
-            "\"%s\" is not kept, because there is no room for it in \"%s\": keep large files "
-            "outside of the data directory",
+            "\"%s\" is not preserved, because there is not enough space for it in \"%s\": keep "
+            "large files outside the data directory",
             path, stash->dir);
         return STATUS_OK;
     }
@@ -488,7 +489,7 @@ enum status files_stash_own(
     }
     free(configuration);
     if (status != STATUS_OK) {
-        err_add_context(err, "the files of this node cannot be kept");
+        err_add_context(err, "could not preserve this node's own files");
     }
     return status;
 }

@@ -341,8 +341,9 @@ static struct places *new_places(struct err *err, enum status *status)
 {
     struct places *places = calloc(1, sizeof *places);
 
-    *status = places == NULL ? ERR(err, FULL, "out of memory for the places of the data directory")
-                             : STATUS_OK;
+    *status = places == NULL
+                  ? ERR(err, FULL, "out of memory for the locations of the data directory")
+                  : STATUS_OK;
     return places;
 }
 
@@ -530,9 +531,9 @@ static enum status make_version_dir(const struct files *files, const char *dir, 
     const mode_t mode = files_has_group_access(files->data_dir) ? 0750 : 0700;
 
     if (mkdir(dir, mode) == -1 || chmod(dir, mode) == -1) {
-        return ERR(err, IO, "\"%s\" cannot be made (%s)", dir, strerror(errno));
+        return ERR(err, IO, "\"%s\" could not be created (%s)", dir, strerror(errno));
     }
-    log_warning("\"%s\" was gone, and is made again, because its tablespace has no tables", dir);
+    log_warning("\"%s\" was missing and was recreated, because its tablespace has no tables", dir);
     return file_sync_parent(dir, err);
 }
 
@@ -616,11 +617,11 @@ static enum status remove_lost_and_found(
     if (rmdir(path) == -1) {
         return ERR(
             err, IO,
-            "PostgreSQL cannot read \"%s\", so clones and rewinds fail: move it away, or give it "
-            "to PostgreSQL's user",
+            "PostgreSQL cannot read \"%s\", so clones and rewinds fail: move it away, or change "
+            "its owner to PostgreSQL's user",
             path);
     }
-    log_info("\"%s\" was empty and is removed, because PostgreSQL cannot read it", path);
+    log_info("removed the empty \"%s\", because PostgreSQL cannot read it", path);
     return STATUS_OK;
 }
 
@@ -807,8 +808,8 @@ static enum status refuse_content(
     }
     return ERR(
         err, INVALID,
-        "\"%s\" may belong to another server, so the data directory is not made: remove it if it "
-        "does not",
+        "\"%s\" may belong to another server, so the data directory is not created: remove it if "
+        "it does not",
         path);
 }
 
@@ -817,8 +818,9 @@ static enum status refuse_inside(
 {
     return emptied[0] == '\0' || !files_lies_in(path, emptied)
                ? STATUS_OK
-               : ERR(err, INVALID, "%s lies in \"%s\", which a clone empties: move one of the two",
-                     key, emptied);
+               : ERR(err, INVALID,
+                     "%s is inside \"%s\", which a clone empties: move one of the two", key,
+                     emptied);
 }
 
 /* Neither the daemon's store nor the data directory, with the old files beside it, would survive.
@@ -1094,7 +1096,8 @@ static enum status move_around(
     }
     return is_plain_dir(path)
                ? move_into(path, &move, err)
-               : ERR(err, INVALID, "the copy has a link or a file in the way of \"%s\"", place);
+               : ERR(err, INVALID, "the copy has a link or a file that conflicts with \"%s\"",
+                     place);
 }
 
 static enum status move_entry(
@@ -1115,7 +1118,7 @@ static enum status move_entry(
         status = file_remove_tree(target, err); /* See files_lend_own(). */
     }
     if (status == STATUS_OK && rename(path, target) == -1) {
-        return files_sys_err(err, "move to its place", path);
+        return files_sys_err(err, "move into place", path);
     }
     return status;
 }
@@ -1162,7 +1165,7 @@ static enum status settle_link(
     *strrchr(target, '/') = '\0';
     (void)snprintf(link, sizeof link, "%s.link", path);
     if (symlink(target, link) == -1 || rename(link, path) == -1) {
-        return files_sys_err(err, "make link", path);
+        return files_sys_err(err, "create link", path);
     }
     return STATUS_OK;
 }

@@ -38,7 +38,7 @@ enum status files_read_backup_start(const struct files *files, uint64_t *lsn, st
     }
     if (status == STATUS_OK &&
         (sscanf(label, "START WAL LOCATION: %17s", start) != 1 || !pg_lsn_parse(start, lsn))) {
-        status = ERR(err, INVALID, "\"%s\" does not say where replay begins", path);
+        status = ERR(err, INVALID, "\"%s\" has no start location for replay", path);
     }
     free(label);
     return status;
@@ -125,7 +125,7 @@ static enum status refuse_file_copies(
 
     status = status == STATUS_OK ? files_search_wal(files, search, 0, err) : status;
     if (status == STATUS_OK && wal_search_has_file_copy(search)) {
-        return ERR(err, REFUSED, "a database was created or moved meanwhile, by a copy of files");
+        return ERR(err, REFUSED, "a database was created or moved by file copy in the meantime");
     }
     return status;
 }

@@ -102,7 +102,7 @@ enum status files_keep_self_signed(const struct files *files, const char *conf, 
         status = files_write_private(files, path, lines, err);
     }
     if (status != STATUS_OK) {
-        err_add_context(err, "self_signed_tls needs its files");
+        err_add_context(err, "could not write the files for self_signed_tls");
     }
     return status;
 }

@@ -235,7 +235,7 @@ static enum status visit_slot(
         return status;
     }
     if (!slot_state_summarize((const uint8_t *)bytes, size, &summary)) {
-        return ERR(err, INVALID, "\"%s\" is not the file of a replication slot", path);
+        return ERR(err, INVALID, "\"%s\" is not a replication slot file", path);
     }
     if (summary.is_persistent) {
         walk->visit(walk->context, name, &summary, read_care(walk->files, name));

@@ -83,7 +83,7 @@ static enum status add_room(
     uint32_t at = 0;
 
     if (stat(path, &info) != 0) {
-        return files_sys_err(err, "look at", path);
+        return files_sys_err(err, "stat", path);
     }
     while (at < survey->volume_count && survey->volumes[at].device != info.st_dev) {
         at++;

@@ -118,7 +118,7 @@ static enum status find_ids(struct files *files, struct err *err)
     if (user == NULL || user->pw_uid == 0) {
         return ERR(
             err, NOT_FOUND,
-            "PostgreSQL does not run as root: \"%s\" belongs to root, and there is no user "
+            "PostgreSQL cannot run as root: \"%s\" is owned by root, and there is no user "
             "\"postgres\"",
             files->data_dir);
     }
@@ -170,12 +170,12 @@ static enum status close_dir(const struct files *files, struct err *err)
     struct stat info;
 
     if (stat(files->data_dir, &info) == -1) {
-        return files_sys_err(err, "look at directory", files->data_dir);
+        return files_sys_err(err, "stat directory", files->data_dir);
     }
     if (info.st_uid != files->user.uid) {
         return ERR(
             err, INVALID,
-            "\"%s\" belongs to user %ju and not to PostgreSQL's: run chown %ju \"%s\"",
+            "\"%s\" is owned by user %ju instead of PostgreSQL's user: run chown %ju \"%s\"",
             files->data_dir, (uintmax_t)info.st_uid, (uintmax_t)files->user.uid, files->data_dir);
     }
     if ((info.st_mode & 07777) != 0700 && !files_has_group_access(files->data_dir) &&
@@ -221,8 +221,8 @@ enum status files_shut_dir(const struct files *files, struct err *err)
     files_act_begin(files);
     if (stat(files->data_dir, &info) == 0 && (info.st_mode & (S_IWGRP | S_IRWXO)) != 0) {
         log_warning(
-            "\"%s\" was open to other users, and PostgreSQL does not start there: it gets mode "
-            "0700",
+            "\"%s\" was accessible to other users, which prevents PostgreSQL from starting: "
+            "setting its mode to 0700",
             files->data_dir);
         status = close_dir(files, err);
     }
@@ -492,7 +492,7 @@ static bool is_somebody_elses(const struct files *files, struct files_look *look
     }
     text_print(
         look->broken, sizeof look->broken,
-        "%s to user %ju, and PostgreSQL runs as user %ju (%s); change the owner",
+        "%s to user %ju, but PostgreSQL runs as user %ju (%s); change the owner",
         is_file ? "its files belong" : "it belongs", (uintmax_t)info.st_uid,
         (uintmax_t)files->user.uid, files->user.name);
     return true;
@@ -581,14 +581,13 @@ static bool lacks_tablespace(const struct files *files, struct files_look *look)
     if (files_check_volumes(files, folder, &err) == STATUS_OK) {
         text_print(
             look->broken, sizeof look->broken,
-            "the files of a tablespace are gone from \"%s\": mount its disk", folder);
+            "the files of a tablespace are missing from \"%s\": mount its disk", folder);
     } else {
         text_print(
             look->broken, sizeof look->broken,
             "the tablespace in \"%s\" is on a volume that is not mounted: mount its disk; or, if "
-            "you have copied it off that volume for good, make sure with `diff -r` that the copy "
-            "is "
-            "whole, because a partial one loses rows without an error, and then delete \"%s\"",
+            "you have permanently copied it off that volume, check with `diff -r` that the copy is "
+            "complete (a partial copy silently loses rows), and then delete \"%s\"",
             folder, files->volume_path);
     }
     return true;
@@ -604,20 +603,20 @@ static void find_lost(const struct files *files, struct files_look *look)
         what = "PG_VERSION is missing or empty";
     } else if (is_control_lost(files)) {
         what = has_file(files, "global/pg_control.old")
-                   ? "pg_upgrade has taken the control file away; if it has stopped half way, "
-                     "`" CTL_NAME " upgrade --to VERSION --back` puts it back"
-                   : "the control file is missing or cut short";
+                   ? "pg_upgrade has renamed the control file; if the upgrade was interrupted, "
+                     "`" CTL_NAME " upgrade --to VERSION --back` restores it"
+                   : "the control file is missing or truncated";
     } else if (!look->server_runs && files_wal_is_unmounted(files)) {
         look->lost = PG_LOST_DISK;
-        what = "pg_wal is on a volume that is not mounted: mount its disk; or, if you have moved "
-               "the WAL off it for good, delete the daemon's list of mount points, the file "
-               "\"volume\" in raft.data_dir";
+        what = "pg_wal is on a volume that is not mounted: mount its disk; or, if you have "
+               "permanently moved the WAL off it, delete the daemon's list of mount points, the "
+               "file \"volume\" in raft.data_dir";
     } else if (look->is_backup || !lacks_wal(files)) { /* An archive may have a backup's WAL. */
         look->lost = lacks_tablespace(files, look) ? PG_LOST_DISK : PG_LOST_NOTHING;
         return;
     } else if (is_link(files, "pg_wal")) {
         look->lost = PG_LOST_DISK;
-        what = "there is no WAL where the link pg_wal leads: mount its disk";
+        what = "the target of the link pg_wal contains no WAL: mount its disk";
     } else {
         what = "pg_wal is missing, or has no WAL";
     }
@@ -858,7 +857,7 @@ enum status files_set_partial(const struct files *files, struct err *err)
     char text[MARKER_SIZE];
 
     if (!marker_text(files, text, sizeof text)) {
-        return files_sys_err(err, "look at directory", files->data_dir);
+        return files_sys_err(err, "stat directory", files->data_dir);
     }
     /* A volume for Raft that is full is no reason to leave a replica as it is. */
     return file_replace_by_link(files->marker_path, text, err);

@@ -231,7 +231,7 @@ static enum status pad(const char *path, const char *name, const void *context, 
         about.st_size >= (off_t)shape->segment_bytes) {
         return STATUS_OK;
     }
-    log_warning("\"%s\" is too short for a WAL segment, and is filled with zeroes", path);
+    log_warning("\"%s\" is too short for a WAL segment, and is padded with zeroes", path);
     fd = open(path, O_WRONLY | O_CLOEXEC);
     if (fd == -1) {
         return files_sys_err(err, "open", path);
@@ -319,7 +319,7 @@ enum status files_find_whole_end(
     files_act_begin(files);
     do {
         if (piece.at.lsn <= start_lsn) {
-            status = ERR(err, NOT_FOUND, "there is no whole record in the WAL");
+            status = ERR(err, NOT_FOUND, "there is no complete record in the WAL");
             break;
         }
         piece.at.lsn -= shape.page_bytes;
@@ -350,7 +350,7 @@ bool files_end_in_shutdown(
     for (size_t i = 0; i < 2; i++) {
         piece.at.lsn = ((end.lsn - 1) / shape.page_bytes - 1 + i) * shape.page_bytes;
         if (files_read_piece(files, &piece, &pages[i * shape.page_bytes], &err) != STATUS_OK) {
-            log_warning("a page of the last WAL cannot be read: %s", err.text);
+            log_warning("could not read a page at the end of the WAL: %s", err.text);
         }
     }
     is_shutdown = wal_ends_in_shutdown(pages, shape, end.lsn);

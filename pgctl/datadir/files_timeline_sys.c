@@ -142,8 +142,8 @@ static enum status forget_newest(
     while (newest > own && status == STATUS_OK && (newest > kept || is_skipped(files, newest))) {
         if (!is_skipped(files, newest)) {
             log_info(
-                "the history of timeline %" PRIu32 " is removed, because this node has none of its "
-                "WAL, and PostgreSQL would wait for it",
+                "removing the history file of timeline %" PRIu32
+                ", because this node has none of its WAL, and PostgreSQL would wait for it",
                 newest);
         }
         status = forget(files, newest, err);

@@ -149,7 +149,7 @@ static enum status put_conf(
     struct text text;
 
     if (data == NULL) {
-        return ERR(err, FULL, "out of memory for a trial");
+        return ERR(err, FULL, "out of memory for a configuration check");
     }
     (void)snprintf(name, sizeof name, "%s.conf", files->base_name);
     status = files_path(path, files->config_dir, name, err);

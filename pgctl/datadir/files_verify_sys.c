@@ -45,7 +45,8 @@ static enum status verify_line(const struct files *files, char *line, struct err
         return status;
     }
     return ERR(
-        err, CORRUPT, "the copy lacks all or a part of \"%s\", which the source has sent", name);
+        err, CORRUPT, "\"%s\" was sent by the source, but is missing or incomplete in the copy",
+        name);
 }
 
 static enum status verify_manifest(const struct files *files, const char *path, struct err *err)
@@ -79,7 +80,8 @@ enum status files_verify_copy(
     if (status == STATUS_OK && missing.tablespaces != 0) {
         return ERR(
             err, CORRUPT,
-            "the copy lacks the files of the tablespace in \"%s\": check its source and its method",
+            "the copy is missing the files of the tablespace in \"%s\": check the source and the "
+            "clone method",
             missing.folder);
     }
     if (status != STATUS_OK || !is_base_backup) {

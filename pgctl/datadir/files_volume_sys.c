@@ -161,7 +161,7 @@ enum status files_check_volumes(const struct files *files, const char *place, st
             return ERR(
                 err, INVALID,
                 "its volume is not mounted at \"%s\": mount it, or run `" CTL_NAME
-                " reinit` to go on without it",
+                " reinit` to continue without it",
                 line);
         }
     }
@@ -252,8 +252,8 @@ enum status files_check_mount(const struct files *files, uint64_t mount_id, stru
     return mount_id == 0 || files_find_mount(files) == mount_id
                ? STATUS_OK
                : ERR(err, INVALID,
-                     "the data directory is on another volume now, because one was mounted or "
-                     "unmounted meanwhile; nothing there was touched: check that the right volume "
+                     "the data directory is now on a different volume, because a volume was "
+                     "mounted or unmounted; nothing there was changed: check that the right volume "
                      "is mounted");
 }
 
@@ -364,6 +364,6 @@ enum status files_check_store_volume(const char *data_dir, const char *store_dir
                ? STATUS_OK
                : ERR(err, INVALID,
                      "the volume of raft.data_dir is not mounted at \"%s\": mount it. If it is "
-                     "lost for good, delete " FILES_STORE_NOTE_NAME " in postgresql.data_dir",
+                     "permanently lost, delete " FILES_STORE_NOTE_NAME " in postgresql.data_dir",
                      &note[length]);
 }

@@ -100,7 +100,7 @@ static enum status link_entry(
         return status; /* The command would not find it either. */
     }
     if (S_ISREG(info.st_mode)) {
-        return symlink(path, target) == 0 ? STATUS_OK : files_sys_err(err, "make link", target);
+        return symlink(path, target) == 0 ? STATUS_OK : files_sys_err(err, "create link", target);
     }
     if (below.levels < 0 || !may_hold_scripts(path, &info, linking->device)) {
         return STATUS_OK;
@@ -119,7 +119,7 @@ enum status files_link_work(const struct files *files, struct err *err)
 
     name_work_dir(files, path);
     if (getcwd(daemon_dir, sizeof daemon_dir) == NULL || stat(daemon_dir, &info) == -1) {
-        return files_sys_err(err, "look at the working directory", ".");
+        return files_sys_err(err, "stat the working directory", ".");
     }
     linking.device = info.st_dev;
     files_act_begin(files);

@@ -145,7 +145,7 @@ static enum status merge_text(
     if (text_overflowed(&out)) {
         free(out.data);
         edit->is_set_aside = edit->admits_members = false;
-        return ERR(err, FULL, "with its edits the file would have more than %zu bytes", FILE_BYTES);
+        return ERR(err, FULL, "with its edits, the file would exceed %zu bytes", FILE_BYTES);
     }
     *merged = out.data;
     return edit->is_set_aside ? write_copy(merge->edited, edit, err) : STATUS_OK;

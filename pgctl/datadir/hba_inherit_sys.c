@@ -227,13 +227,13 @@ static void add_admitting(struct joining *joining, const struct hba_rule *rule)
 
     text_addf(joining->out, "%s\n", rule->line.text);
     log_warning(
-        "\"%s\" of bootstrap.pg_hba also admits logins for which the source of these data has no "
-        "line. If that is not meant, remove it from pg_hba.conf on each node",
+        "\"%s\" in bootstrap.pg_hba also allows logins for which the source cluster has no rule. "
+        "If that is not intended, remove it from pg_hba.conf on each node",
         rule->line.text);
     if (reject != NULL) {
         log_warning(
-            "\"%s\" of the source comes before \"%s\" of bootstrap.pg_hba. If a client needs the "
-            "second line, move it up in pg_hba.conf on each node",
+            "\"%s\" from the source comes before \"%s\" from bootstrap.pg_hba. If a client needs "
+            "the second rule, move it up in pg_hba.conf on each node",
             reject, rule->line.text);
     }
 }
@@ -248,8 +248,9 @@ static void add_exception(struct joining *joining, const struct hba_rule *rule)
         if (!hba_rule_is_whole(theirs)) {
             text_addf(joining->out, "# %s\n", rule->line.text);
             log_warning(
-                "\"%s\" of bootstrap.pg_hba is only a comment in pg_hba.conf, because \"%s\" of "
-                "the source may reject its logins. Put all lines in order in postgresql.pg_hba",
+                "\"%s\" from bootstrap.pg_hba is commented out in pg_hba.conf, because \"%s\" from "
+                "the source may reject the same logins. List all rules in the right order in "
+                "postgresql.pg_hba",
                 rule->line.text, theirs->line.text);
             return;
         }
@@ -259,8 +260,8 @@ static void add_exception(struct joining *joining, const struct hba_rule *rule)
         }
         if (overlap == HBA_UNCERTAIN) {
             log_warning(
-                "\"%s\" of bootstrap.pg_hba and \"%s\" of the source may fit the same logins. "
-                "Check their order in pg_hba.conf",
+                "\"%s\" from bootstrap.pg_hba and \"%s\" from the source may match the same "
+                "logins. Check their order in pg_hba.conf",
                 rule->line.text, theirs->line.text);
         }
     }
@@ -289,8 +290,8 @@ static void add_early_line(struct joining *joining, const struct hba_rule *rule)
     text_addf(joining->out, "%s\n", rule->line.text);
     if (!hba_rule_is_whole(rule)) {
         log_warning(
-            "\"%s\" of bootstrap.pg_hba may have rejects, so it comes before the lines of the "
-            "source. Check that it admits no login that the source rejects",
+            "\"%s\" in bootstrap.pg_hba may contain reject rules, so it is placed before the rules "
+            "of the source. Check that it allows no login that the source rejects",
             rule->line.text);
     }
 }

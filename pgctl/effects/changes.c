@@ -92,14 +92,14 @@ const struct change *changes_before(
 void changes_describe(const struct change *change, struct text *text)
 {
     static const char *const words[CHANGE_KINDS][2] = {
-        [CHANGE_START] = {"PostgreSQL was started",         ""                      },
-        [CHANGE_PROMOTION] = {"this server became the primary", ""                      },
-        [CHANGE_DATABASE] = {"the database \"",                "\" was made or changed"},
-        [CHANGE_ROLE] = {"the role \"",                    "\" was made or changed"},
-        [CHANGE_DEFAULTS] = {"a parameter was set for \"",     "\""                    },
-        [CHANGE_VERSION] = {"PostgreSQL was updated to ",     ""                      },
-        [CHANGE_PARAMETER] = {"the parameter ",                 " was changed"          },
-        [CHANGE_ACCESS] = {"pg_hba.conf was changed",        ""                      },
+        [CHANGE_START] = {"PostgreSQL was started",         ""                         },
+        [CHANGE_PROMOTION] = {"this server became the primary", ""                         },
+        [CHANGE_DATABASE] = {"the database \"",                "\" was created or changed"},
+        [CHANGE_ROLE] = {"the role \"",                    "\" was created or changed"},
+        [CHANGE_DEFAULTS] = {"a parameter was set for \"",     "\""                       },
+        [CHANGE_VERSION] = {"PostgreSQL was updated to ",     ""                         },
+        [CHANGE_PARAMETER] = {"the parameter ",                 " was changed"             },
+        [CHANGE_ACCESS] = {"pg_hba.conf was changed",        ""                         },
     };
 
     text_addf(

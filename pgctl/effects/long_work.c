@@ -11,7 +11,7 @@ void long_work_add_job(const struct sample_job *job, struct text *out)
     static const char *const kinds[SAMPLE_JOB_KINDS] = {
         [SAMPLE_JOB_CREATE_INDEX] = "CREATE INDEX CONCURRENTLY",
         [SAMPLE_JOB_REINDEX] = "REINDEX CONCURRENTLY",
-        [SAMPLE_JOB_TRANSACTION] = "a writing transaction",
+        [SAMPLE_JOB_TRANSACTION] = "a write transaction",
         [SAMPLE_JOB_STATEMENT] = "a statement",
     };
 

@@ -40,22 +40,22 @@ static const struct {
         "find it in pg_prepared_xacts, and ask its transaction manager whether it needs COMMIT "
         "PREPARED or ROLLBACK PREPARED"},
     [SAMPLE_BLOCKER_REPLAY] = {
-        "a lock that comes from the primary",
-        "first find its holder on the primary that writes this WAL, where pg_locks shows an "
-        "AccessExclusiveLock, and end that transaction if it is not needed; if nobody holds one "
-        "there, the replay here is behind or paused; ending a process here does not help"},
+        "a lock replayed from the primary",
+        "on the primary that writes this WAL, find the holder of the AccessExclusiveLock in "
+        "pg_locks, and end that transaction if it is not needed; if there is no such lock, "
+        "replay here is behind or paused; terminating a process here does not help"},
     [SAMPLE_BLOCKER_REPLAY_WAITS] = {
-        "its replay, which needs a lock for the primary and waits for an older query here",
+        "WAL replay, which needs a lock from the primary and is waiting for an older query here",
         "end the oldest transaction that pg_locks shows for that table on this replica, or wait "
         "for max_standby_streaming_delay"},
     [SAMPLE_BLOCKER_AUTOVACUUM] = {
         "autovacuum",
-        "cancel the statement that has waited longest, and let the vacuum finish, because one that "
-        "prevents wraparound starts again if it is ended"},
+        "cancel the statement that has waited longest, and let the vacuum finish, because an "
+        "anti-wraparound vacuum starts again if it is terminated"},
     [SAMPLE_BLOCKER_COMMIT] = {
         NULL,
-        "its commit waits for the synchronous standbys, so look at them; ending that session would "
-        "show its rows before a replica has them"},
+        "its commit is waiting for the synchronous standbys, so check them; terminating that "
+        "session would make its rows visible before a replica has them"},
 };
 /* clang-format on */
 
@@ -88,7 +88,7 @@ static void print_wait(const struct effect *effect, char clause[CLAUSE_SIZE])
 
     text_init(&text, clause, CLAUSE_SIZE);
     if (effect->wait[0] == '\0') {
-        text_add(&text, "use the processor");
+        text_add(&text, "use the CPU");
     } else {
         text_addf(&text, "wait for %s", effect->wait);
     }
@@ -156,14 +156,15 @@ static void print_change(const struct change *change, uint64_t since_ms, char cl
 static const char *advise_on_writes(const struct effect *effect)
 {
     if (effect->was_primary) {
-        return "; clients write to this replica, which was the primary: end the sessions that "
-               "write, so that they connect anew; if an HAProxy with your own file has left them "
-               "here, set `on-marked-down shutdown-sessions` (see \"A file of Patroni\"); if they "
-               "come back, they name only this node, and need a way that follows the primary";
+        return "; clients are writing to this replica, a former primary: terminate the sessions "
+               "that write, so that they reconnect; if you use HAProxy with your own "
+               "configuration, set `on-marked-down shutdown-sessions` (see \"A file of Patroni\"); "
+               "if they return, they are configured for this node only, and need a connection "
+               "method that follows the primary";
     }
-    return "; clients write to this replica, so give them the floating address, HAProxy, or all "
-           "nodes with target_session_attrs=read-write; if they have that, end the sessions that "
-           "write, so that they connect anew";
+    return "; clients are writing to this replica: point them to the VIP, to HAProxy, or to all "
+           "nodes with target_session_attrs=read-write; if they already use one of these, "
+           "terminate the sessions that write, so that they reconnect";
 }
 
 static void print_clauses(
@@ -194,7 +195,7 @@ static void tell_duplicates(
     finding_make(
         &one, FINDING_TRANSACTIONS_FAIL, finding_number(effect->errors), say->database, say->error,
         finding_number(effect->window_ms / 1000), effect->message,
-        "; nothing is wrong if the application counts on them, as Rails' create_or_find_by does");
+        "; this is harmless if the application relies on them, as Rails' create_or_find_by does");
     one.level = FINDING_NOTE;
     findings_put(found, &one);
 }
@@ -258,14 +259,14 @@ bool tell_outage(uint64_t *found_ms, const struct effect *worst, uint64_t now_ms
         return false;
     }
     if (is_outage) {
-        text_addf(out, "an outage was found: %s, for ", codes[worst->kind]);
+        text_addf(out, "an outage was detected: %s, for ", codes[worst->kind]);
         amount_add_span(out, time_since(now_ms, worst->since_ms));
         text_addf(out, " so far, in %lu sessions", (unsigned long)worst->sessions);
         if (worst->sqlstate[0] != '\0') {
             text_addf(out, ", with SQLSTATE %s", worst->sqlstate);
         }
     } else {
-        text_add(out, "the finding of an outage has ended, after ");
+        text_add(out, "the outage is no longer reported, after ");
         amount_add_span(out, time_since(now_ms, *found_ms));
     }
     *found_ms = is_outage ? now_ms : 0;

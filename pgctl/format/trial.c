@@ -196,7 +196,8 @@ uint32_t trial_read(const char *output, struct trial_complaint complaints[TRIAL_
         }
     }
     if (!passed && count == 0) {
-        complaints[count++] = (struct trial_complaint){.text = "it ends and does not say why"};
+        complaints[count++] =
+            (struct trial_complaint){.text = "it exits without reporting a reason"};
     }
     return count;
 }
@@ -222,21 +223,21 @@ void trial_explain_listen(const char *output, uint16_t port, char why[PG_TEXT_SI
     }
     if (bind != NULL && strstr(bind, "Address already in use") != NULL) {
         (void)snprintf(
-            help, sizeof help, "end the program that has port %u, or change postgresql.listen",
+            help, sizeof help, "stop the program that uses port %u, or change postgresql.listen",
             (unsigned)port);
         print_why(bind, why, help);
     } else if (bind != NULL) {
         print_why(bind, why, "change postgresql.listen");
     } else if (lock != NULL && strstr(lock, "No space left on device") != NULL) {
-        print_why(lock, why, "make room");
+        print_why(lock, why, "free some disk space");
     } else if (lock != NULL && strstr(lock, "No such file or directory") != NULL) {
-        print_why(lock, why, "make this directory for the user of PostgreSQL");
+        print_why(lock, why, "create this directory, owned by PostgreSQL's user");
     } else if (lock != NULL && strstr(lock, "Permission denied") != NULL) {
-        print_why(lock, why, "give this directory to the user of PostgreSQL");
+        print_why(lock, why, "make PostgreSQL's user the owner of this directory");
     } else if (lock != NULL) {
-        print_why(lock, why, "end that server, or change unix_socket_directories");
+        print_why(lock, why, "stop that server, or change unix_socket_directories");
     } else if (socket != NULL) {
-        print_why(socket, why, "look at postgresql.listen and unix_socket_directories");
+        print_why(socket, why, "check postgresql.listen and unix_socket_directories");
     }
 }
 

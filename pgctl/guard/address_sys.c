@@ -330,6 +330,6 @@ void address_remind(struct address *address)
     }
     address->announcements_left--;
     if (!announce(&address->wanted) && address->announcements_left == 0) {
-        log_warning("the neighbours were not told who has the address now: %s", strerror(errno));
+        log_warning("could not announce the VIP to the local network: %s", strerror(errno));
     }
 }

@@ -99,7 +99,7 @@ static void remove_stale_one(const char *path)
     if (fd == -1 || write(fd, "1", 1) != 1) {
         log_error("could not kill the frozen processes in \"%s\": %s", path, strerror(errno));
     } else {
-        log_warning("killed what an earlier guard had left frozen in \"%s\"", path);
+        log_warning("killed the processes that an earlier guard had left frozen in \"%s\"", path);
         remove_cgroup(path);
     }
     if (fd != -1) {

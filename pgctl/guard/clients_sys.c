@@ -43,7 +43,7 @@ static enum status take_lock(struct clients *clients, struct err *err)
 
         number[length > 0 ? length : 0] = '\0';
         number[strcspn(number, "\n")] = '\0';
-        return ERR(err, REFUSED, "\"%s\" is held by the guard with process %s", path, number);
+        return ERR(err, REFUSED, "\"%s\" is held by the guard with pid %s", path, number);
     }
     text_init(&text, number, sizeof number);
     text_addf(&text, "%d\n", (int)getpid());
@@ -64,7 +64,7 @@ static enum status make_socket(struct clients *clients, struct err *err)
 
     clients->listen_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (clients->listen_fd == -1) {
-        return ERR(err, IO, "could not make a socket: %s", strerror(errno));
+        return ERR(err, IO, "could not create a socket: %s", strerror(errno));
     }
     if (unlink(clients->path) == -1 && errno != ENOENT) {
         return ERR(err, IO, "could not remove \"%s\": %s", clients->path, strerror(errno));
@@ -78,7 +78,7 @@ static enum status make_socket(struct clients *clients, struct err *err)
     (void)umask(mask);
     socket_path_close(&path);
     if (rc == -1 || listen(clients->listen_fd, CLIENTS_MAX) == -1) {
-        return ERR(err, IO, "could not listen at \"%s\": %s", clients->path, strerror(errno));
+        return ERR(err, IO, "could not listen on \"%s\": %s", clients->path, strerror(errno));
     }
     return STATUS_OK;
 }
@@ -140,7 +140,7 @@ void clients_keep_socket(struct clients *clients)
     }
     (void)close(clients->listen_fd);
     if (make_socket(clients, &err) == STATUS_OK) {
-        log_warning("somebody has removed \"%s\", and it is made again", clients->path);
+        log_warning("\"%s\" was removed; recreating it", clients->path);
     } else {
         log_error("%s", err.text);
         (void)close(clients->listen_fd);
@@ -179,7 +179,8 @@ void clients_accept(struct clients *clients)
     }
     client = find_free(clients);
     if (client == NULL || !is_trusted(fd)) {
-        log_warning("refused a connection: %s", client == NULL ? "too many" : "not our user");
+        log_warning(
+            "refused a connection: %s", client == NULL ? "too many connections" : "wrong user");
         (void)close(fd);
         return;
     }

@@ -94,8 +94,7 @@ static void log_freeze(const struct deadline *core)
     if (core->freeze.is_frozen) {
         log_warning(
             "epoch %llu: PostgreSQL is frozen, because %s", epoch,
-            core->freeze.by_clock ? "the wall clock has jumped"
-                                  : "its lease was not renewed in time");
+            core->freeze.by_clock ? "the wall clock jumped" : "its lease was not renewed in time");
     } else if (core->phase == GUARD_PHASE_ARMED) {
         log_info("epoch %llu: PostgreSQL is thawed", epoch);
     } else {
@@ -546,7 +545,7 @@ static void handle_request(struct loop *loop, struct client *client, struct guar
     enum guard_refusal refusal;
 
     if (message->type == GUARD_HELLO) {
-        log_info("daemon %u has connected", message->hello.pid);
+        log_info("daemon %u connected", message->hello.pid);
         send_status(loop, client, message->request);
         return;
     }
@@ -744,7 +743,7 @@ static enum status open_fds(struct loop *loop, struct err *err)
     if (loop->signal_fd == -1 || loop->timer_fd == -1 || loop->clock_fd == -1 ||
         timerfd_settime(
             loop->clock_fd, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &never, NULL) == -1) {
-        return ERR(err, IO, "could not watch signals and time: %s", strerror(errno));
+        return ERR(err, IO, "could not set up signals and timers: %s", strerror(errno));
     }
     return STATUS_OK;
 }

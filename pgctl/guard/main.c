@@ -28,13 +28,13 @@ enum {
 
 static const char usage[] =
     "Usage: " GUARD_NAME " --socket=PATH [OPTION...]\n"
-    "Runs PostgreSQL for the daemon, and ends it when its lease ends.\n"
+    "Runs PostgreSQL for the daemon, and stops it when its lease expires.\n"
     "\n"
-    "  --socket=PATH         where the daemon connects; PATH.lock is the lock\n"
-    "  --kill-margin-ms=N    kill what is left this long before the deadline (30)\n"
-    "  --no-realtime         keep an ordinary priority\n"
-    "  --no-cgroup           make no cgroup for PostgreSQL\n"
-    "  --copy-log            do not guard, but pass on PostgreSQL's log\n"
+    "  --socket=PATH         the socket for the daemon; PATH.lock is the lock file\n"
+    "  --kill-margin-ms=N    kill remaining processes this long before the deadline (30)\n"
+    "  --no-realtime         do not use real-time priority\n"
+    "  --no-cgroup           do not create a cgroup for PostgreSQL\n"
+    "  --copy-log            only forward PostgreSQL's log; do not act as a guard\n"
     "  --help, --version\n";
 
 /* What was meant for the daemon must not reach PostgreSQL and its scripts: passwords, for one. */
@@ -145,7 +145,7 @@ static int run_guard(const struct loop_options *options)
         }
         return status == STATUS_REFUSED ? EXIT_ONE_THERE : EXIT_FAILURE;
     }
-    log_info("waiting at \"%s\"", options->socket_path);
+    log_info("listening on \"%s\"", options->socket_path);
     note_flush(true);
     loop_run(&loop);
     loop_close(&loop);

@@ -87,7 +87,7 @@ int reaper_run(pid_t guard_pid, struct cgroup *cgroup, struct address *address, 
     }
     kill_rest(&tree, cgroup, address);
     cgroup_close(cgroup);
-    log_error("the guard was killed, so its parent has killed what was left of PostgreSQL");
+    log_error("the guard was killed, so its parent killed the remaining PostgreSQL processes");
     note_flush(true);
     (void)signal(WTERMSIG(exit_status), SIG_DFL);
     (void)sigemptyset(&signals);

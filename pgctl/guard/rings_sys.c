@@ -34,7 +34,7 @@ static bool take_realtime(void)
     if (sched_setscheduler(0, SCHED_FIFO | SCHED_RESET_ON_FORK, &param) == 0) {
         return true;
     }
-    log_warning("could not take a real-time priority: %s", strerror(errno));
+    log_warning("could not set a real-time priority: %s", strerror(errno));
     (void)setpriority(PRIO_PROCESS, 0, -20); /* Better than nothing where it is permitted. */
     return false;
 }
@@ -45,7 +45,7 @@ static void hide_from_oom_killer(void)
     const int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 
     if (fd == -1 || write(fd, value, sizeof value - 1) == -1) {
-        log_warning("could not hide from the out-of-memory killer: %s", strerror(errno));
+        log_warning("could not exempt the guard from the OOM killer: %s", strerror(errno));
     }
     if (fd != -1) {
         (void)close(fd);
@@ -59,7 +59,7 @@ void rings_open(struct rings *rings, bool want_realtime)
     *rings = (struct rings){.timer_ms = TIME_NEVER};
     rings->has_timer = timer_create(CLOCK_BOOTTIME, &event, &rings->timer) == 0;
     if (!rings->has_timer) {
-        log_warning("could not make the timer of the deadline: %s", strerror(errno));
+        log_warning("could not create the deadline timer: %s", strerror(errno));
     }
     hide_from_oom_killer();
     rings->memory_locked = lock_memory();

@@ -29,11 +29,11 @@
 /* Steps on the way to the program, as the child reports them. */
 #define STEP_MAP(X)                                             \
     X(CGROUP, "enter the cgroup")                               \
-    X(SESSION, "begin a session")                               \
+    X(SESSION, "create a session")                              \
     X(ORIGIN, "get the priority and the limits of the service") \
     X(USER, "change the user")                                  \
-    X(CAPABILITIES, "give up capabilities")                     \
-    X(PARENT, "be killed with the guard")                       \
+    X(CAPABILITIES, "drop capabilities")                        \
+    X(PARENT, "set the parent-death signal")                    \
     X(DIRECTORY, "enter the directory")                         \
     X(LOG, "open the log file")                                 \
     X(PROGRAM, "execute the program")
@@ -213,7 +213,7 @@ enum status server_start(
 
     ASSERT(server->pid == 0);
     if (pipe2(pipe_fds, O_CLOEXEC | O_NONBLOCK) == -1) {
-        return ERR(err, IO, "could not make a pipe: %s", strerror(errno));
+        return ERR(err, IO, "could not create a pipe: %s", strerror(errno));
     }
     pid = fork();
     if (pid == -1) {

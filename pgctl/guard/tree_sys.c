@@ -89,7 +89,7 @@ enum status tree_adopt(struct tree *tree, pid_t server_pid, const char *data_dir
         !proc_stat_link(server_pid, "cwd", &tree->cwd) ||
         !read_uid(tree, server_pid, &tree->adopted_uid)) {
         return ERR(
-            err, INVALID, "process %d cannot be looked at: %s", (int)server_pid, strerror(errno));
+            err, INVALID, "process %d cannot be inspected: %s", (int)server_pid, strerror(errno));
     }
     if (data_dir[0] != '\0' && (stat(data_dir, &wanted) == -1 || !is_same(&wanted, &tree->cwd))) {
         return ERR(

@@ -188,7 +188,8 @@ static void keep(struct watchdog *watchdog)
     if (write(watchdog->fd, "1", 1) != 1) {
         note(watchdog, "could not feed it: %s", strerror(errno));
     } else {
-        note_no_way_out(watchdog, "the guard goes on feeding it, and its end resets the machine");
+        note_no_way_out(
+            watchdog, "the guard keeps feeding it, and the machine resets if the guard exits");
     }
 }
 
@@ -243,7 +244,7 @@ bool watchdog_open(struct watchdog *watchdog)
     }
     if (!is_quick_enough(watchdog)) {
         note(
-            watchdog, "it has a timeout of %u seconds, wanted are %u", watchdog->timeout_s,
+            watchdog, "its timeout is %u seconds instead of the requested %u", watchdog->timeout_s,
             watchdog->wanted.timeout_s);
         if (required) {
             watchdog->state = GUARD_WATCHDOG_IS_FAILED;

@@ -81,7 +81,7 @@ static void on_down(void *owner, const struct err *err)
     struct local *local = owner;
 
     if (local->facts.guard_ok) {
-        log_warning("lost the guard: %s", err->text);
+        log_warning("lost the connection to the guard: %s", err->text);
     }
     local->facts.guard_ok = false;
     if (err->status == STATUS_NOT_FOUND && !local->closing) {
@@ -129,8 +129,7 @@ static void on_answer(
 static void on_exited(void *owner, int64_t exit_code, int term_signal)
 {
     (void)owner;
-    log_warning(
-        "the guard has ended, exit code %lld, signal %d", (long long)exit_code, term_signal);
+    log_warning("the guard exited, exit code %lld, signal %d", (long long)exit_code, term_signal);
 }
 
 static void on_closed(void *owner)
@@ -158,7 +157,7 @@ enum status local_guard_open(struct local *local, struct err *err)
         &text, "%s/guard.sock",
         local->conf->raft.data_dir != NULL ? local->conf->raft.data_dir : ".");
     if (text_overflowed(&text)) {
-        return ERR(err, INVALID, "raft.data_dir is too long for a socket in it");
+        return ERR(err, INVALID, "the path of raft.data_dir is too long for a socket");
     }
     status = guard_client_open(&local->guard, local->loop, path, &events, local, err);
     if (status == STATUS_OK) {

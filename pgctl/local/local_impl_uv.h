@@ -36,7 +36,7 @@
 #define LOCAL_PROGRAM_MS 20000 /* Deadline of a program that only looks. */
 
 /* Without a logging collector PostgreSQL writes where the daemon does. */
-#define LOCAL_SEE_LOG "its last lines in its log, or in the log of pgbaton, say why"
+#define LOCAL_SEE_LOG "see the last lines of its log, or of pgbaton's log, for the reason"
 
 typedef void guard_next(struct local *local, const struct guard_refused *refused);
 typedef void local_step(struct local *local);

@@ -348,8 +348,8 @@ void local_watch_closely(struct local *local, bool closely)
 void local_mark_forked(struct local *local)
 {
     watch_mark_forked(
-        local, "somebody has started an old copy of the primary, or has promoted a copy of it "
-               "that writes to the same archive");
+        local, "an old copy of the primary was started, or a copy that writes to the same archive "
+               "was promoted");
 }
 
 void local_note_wal_loss(struct local *local, const struct pg_wal_loss *loss)

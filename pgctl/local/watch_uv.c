@@ -115,9 +115,9 @@ static void note_waits(struct local *local)
     /* A stop runs no other program while the server is up. */
     if (local->run != NULL && local->busy &&
         (local->action.kind == PG_ACTION_PREPARE_STOP || local->action.kind == PG_ACTION_STOP)) {
-        why = "it waits for its before_stop command: if that hangs, end it";
+        why = "it is waiting for its before_stop command: terminate that command if it hangs";
     } else if (archive_is_draining(local)) {
-        why = "its planned stop waits until the archiver has caught up; clients can write";
+        why = "its planned stop is waiting for the archiver to catch up; clients can still write";
     }
     set_progress(&local->facts, why[0] != '\0' ? why : missing_explain(local));
 }
@@ -150,7 +150,7 @@ static void note_refusal(struct local *local, enum sql_failure failure, const ch
 
     text_print(
         text, sizeof text, "%s%s%s", why,
-        local->socket_trouble[0] != '\0' ? "; before that, on its socket: " : "",
+        local->socket_trouble[0] != '\0' ? "; the earlier attempt on its socket: " : "",
         local->socket_trouble);
     watch_note_trouble(local, "could not connect to PostgreSQL", text);
     if (local->busy && !local->comes_up) {
@@ -308,7 +308,8 @@ static void on_status_row(void *owner, const struct sql_result *result)
             /* The cure may be another role in the settings. */
             local->watcher->switches = !text_equal(local->watcher->role, local_superuser(local));
         } else if (!facts->sql_ok && facts->in_recovery) { /* For a primary see probe_uv.c. */
-            set_progress(facts, "its PostgreSQL does not answer; if this lasts: look at its log");
+            set_progress(
+                facts, "its PostgreSQL is not responding; if this persists, check its log");
         }
         local_flush(local);
         return;
@@ -369,7 +370,8 @@ static void enforce_cut(struct local *local)
     }
     receiver = children_find(local, "walreceiver", NULL);
     if (receiver != 0) {
-        log_warning("a WAL receiver runs although there is no upstream, pid=%ld", (long)receiver);
+        log_warning(
+            "a WAL receiver is running although there is no upstream, pid=%ld", (long)receiver);
         (void)proc_signal(receiver, SIGTERM);
     }
 }
@@ -630,7 +632,8 @@ static void after_find_server(struct local *local, struct job *job)
         return; /* Looked for again at the next status. */
     }
     if (adopt.pid != 0 && local->status.tree_count == 0) {
-        log_info("PostgreSQL runs already, pid=%lu: taking it over", (unsigned long)adopt.pid);
+        log_info(
+            "PostgreSQL is already running, pid=%lu: taking it over", (unsigned long)adopt.pid);
         text_copy_cut(adopt.data_dir, sizeof adopt.data_dir, job->text);
         local->sighting->adopt_ms = clock_boot_ms();
         local->sighting->adopts_foreign = watch_is_managed(local);
@@ -646,7 +649,7 @@ void watch_adoption_answered(struct local *local, const struct guard_refused *re
 {
     local->adopt_request = 0;
     if (refused != NULL) { /* It has ended meanwhile, or cannot be held: looked for again. */
-        watch_note_trouble(local, "the guard does not take PostgreSQL over", refused->text);
+        watch_note_trouble(local, "the guard could not take over PostgreSQL", refused->text);
     }
 }
 
@@ -749,7 +752,7 @@ static void after_read_observed(struct local *local, struct job *job)
     char why[PG_TEXT_SIZE];
 
     if (job->status != STATUS_OK) {
-        log_warning("it is not known why PostgreSQL ended: %s", job->err.text);
+        log_warning("could not determine why PostgreSQL exited: %s", job->err.text);
         return;
     }
     facts->files_at_fault = ended_parse(job->text, facts->why_ended);
@@ -771,8 +774,8 @@ static void after_read_observed(struct local *local, struct job *job)
         text_copy_cut(facts->why_ended, sizeof facts->why_ended, why);
     }
     log_warning(
-        "PostgreSQL ended: %s",
-        facts->why_ended[0] != '\0' ? facts->why_ended : "its log does not say why");
+        "PostgreSQL exited: %s",
+        facts->why_ended[0] != '\0' ? facts->why_ended : "its log shows no reason");
     local_flush(local);
 }
 
@@ -805,7 +808,7 @@ static void note_stopped(struct local *local, bool was_running)
     local->facts.stopped_since_ms = status->gone_ms != 0 ? status->gone_ms : clock_boot_ms();
     local_cut_off(local); /* A standby starts without upstream. */
     if (local->facts.crashed) {
-        log_warning("PostgreSQL has ended, and this daemon did not stop it");
+        log_warning("PostgreSQL exited, although this daemon did not stop it");
     }
     if (local->facts.crashed && local->facts.observed) {
         /* Before the WAL is measured: nothing is decided until then. */

@@ -43,7 +43,8 @@ static enum status find_and_abort(int fd, struct question *question, struct err 
         error = ENOENT;
     }
     if (error != 0) {
-        return ERR(err, NOT_FOUND, "the kernel does not show a connection: %s", strerror(error));
+        return ERR(
+            err, NOT_FOUND, "could not look up a connection in the kernel: %s", strerror(error));
     }
     if (answer.found.idiag_rqueue > 0) {
         return ERR(err, REFUSED, "a connection has %u unread bytes", answer.found.idiag_rqueue);
@@ -54,7 +55,7 @@ static enum status find_and_abort(int fd, struct question *question, struct err 
     question->body.id.idiag_cookie[1] = answer.found.id.idiag_cookie[1];
     error = ask(fd, question, &answer);
     if (error != 0) {
-        return ERR(err, IO, "the kernel does not end a connection: %s", strerror(error));
+        return ERR(err, IO, "the kernel could not close a connection: %s", strerror(error));
     }
     return STATUS_OK;
 }
@@ -77,7 +78,7 @@ enum status connection_abort(const struct connection *connection, struct err *er
     enum status status;
 
     if (fd == -1) {
-        return ERR(err, IO, "the kernel takes no question about connections: %s", strerror(errno));
+        return ERR(err, IO, "could not query the kernel about connections: %s", strerror(errno));
     }
     memcpy(question.body.id.idiag_src, &connection->here.bytes[skip], sizeof(struct ip) - skip);
     memcpy(question.body.id.idiag_dst, &connection->there.bytes[skip], sizeof(struct ip) - skip);

@@ -97,7 +97,7 @@ enum status listen_check_free(const char *hosts, uint16_t port, struct err *err)
         if (host[0] != '\0' && is_in_use(host, port)) {
             return ERR(
                 err, REFUSED,
-                "a program that does not run in postgresql.data_dir has port %u, and may be a "
+                "a program that is not running in postgresql.data_dir uses port %u, and may be a "
                 "primary: stop it",
                 (unsigned)port);
         }
@@ -119,8 +119,8 @@ enum status listen_check(const char *host, struct err *err)
     }
     return ERR(
         err, NOT_FOUND,
-        "this machine does not have the address %s of postgresql.listen: bring its network up, "
-        "or correct the setting",
+        "this machine does not have the address %s in postgresql.listen: bring up its network, or "
+        "fix the setting",
         host);
 }
 

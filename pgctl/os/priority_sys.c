@@ -71,7 +71,7 @@ void priority_raise_own(void)
     origin_read(&origin);
     nice = RAISED_NICE + (origin.nice < 0 ? origin.nice : 0);
     if (setpriority(PRIO_PROCESS, (id_t)gettid(), nice) == -1 || !go_first(gettid(), nice)) {
-        log_info("could not take a higher priority: %s", strerror(errno));
+        log_info("could not raise the process priority: %s", strerror(errno));
     }
 }
 

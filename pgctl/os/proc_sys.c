@@ -945,7 +945,7 @@ enum status proc_end_all(const char *dir, const char *program, uint64_t limit_ms
     kill_all(dir, program, &found);
     while (found.killed > 0) {
         if (clock_boot_ms() >= until_ms) {
-            return ERR(err, TIMEOUT, "processes of PostgreSQL in \"%s\" do not end", dir);
+            return ERR(err, TIMEOUT, "PostgreSQL processes in \"%s\" do not exit", dir);
         }
         pause_briefly();
         kill_all(dir, program, &found);
@@ -953,7 +953,8 @@ enum status proc_end_all(const char *dir, const char *program, uint64_t limit_ms
     if (found.in_container != 0) {
         return ERR(
             err, REFUSED,
-            "PostgreSQL runs on \"%s\" in a container, process %ld: two would destroy the data",
+            "PostgreSQL is running on \"%s\" in a container, process %ld: a second server would "
+            "destroy the data",
             dir, (long)found.in_container);
     }
     return STATUS_OK;
@@ -1039,7 +1040,7 @@ enum status proc_end_marked(
 
     while (kill_marked(dir, mark, spared) > 0) {
         if (clock_boot_ms() >= until_ms) {
-            return ERR(err, TIMEOUT, "processes with %s in their environment do not end", mark);
+            return ERR(err, TIMEOUT, "processes with %s in their environment do not exit", mark);
         }
         pause_briefly();
     }

@@ -249,8 +249,8 @@ static void check_watchdog(const struct conf *conf, struct problems *problems)
     if (watchdog->mode == CONF_WATCHDOG_REQUIRED && access(watchdog->device, F_OK) != 0) {
         problem_warning(
             problems, tree_get(conf->root, "watchdog.mode"),
-            "this machine has no %s, so this node would never be the primary; `modprobe softdog`, "
-            "or give automatic",
+            "this machine has no %s, so this node could never become the primary; run `modprobe "
+            "softdog`, or specify automatic",
             watchdog->device);
     }
 }
@@ -282,15 +282,15 @@ void programs_check(const struct conf *conf, struct problems *problems)
             programs_miss(walk.node->text, path == NULL ? "" : path, program, sizeof program)) {
             problem_warning(
                 problems, walk.node,
-                "no program \"%s\" can be run on this machine; install it, make it executable, or "
-                "correct its name",
+                "the program \"%s\" cannot be run on this machine; install it, make it executable, "
+                "or correct its name",
                 program);
         }
         if (!has_data && is_locale(conf, walk.node) && !programs_know_locale(walk.node->text)) {
             problem_warning(
                 problems, walk.node,
                 "this machine has no locale \"%s\", so initdb would fail; install it on all nodes "
-                "(" LAYOUT_ADD_LOCALE "), or choose one of `locale -a`",
+                "(" LAYOUT_ADD_LOCALE "), or choose one from `locale -a`",
                 walk.node->text);
         }
     }

@@ -187,14 +187,14 @@ void run_explain(const struct run_result *result, char *text, size_t size)
 
     copy_line(error != NULL ? error : last, line, sizeof line);
     if (result->timed_out) {
-        (void)snprintf(text, size, "it took too long; last words: %s", line);
+        (void)snprintf(text, size, "it timed out; last output: %s", line);
     } else if (error == NULL && points_to_help(said, last)) {
         copy_line(find_line_before(said, (size_t)(last - said)), line, sizeof line);
         text_print(text, size, "%s; correct its options in the settings", without_folder(line));
     } else if (line[0] != '\0') {
         text_copy_short(text, size, line);
     } else if (result->exit_code > 128) {
-        (void)snprintf(text, size, "ended by signal %d", result->exit_code - 128);
+        (void)snprintf(text, size, "terminated by signal %d", result->exit_code - 128);
     } else {
         (void)snprintf(text, size, "exit code %d", result->exit_code);
     }

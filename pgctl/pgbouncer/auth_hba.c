@@ -73,7 +73,7 @@ static void set_names(struct hba_span list, bool is_database, struct rule *rule)
         add_name(word, name, &names);
     }
     if (text_overflowed(&names)) {
-        obstacle = "such a long line";
+        obstacle = "a line this long";
     }
     if (obstacle != NULL) {
         rule->obstacle = obstacle;
@@ -282,7 +282,7 @@ static void add_rules(const struct pass *pass)
         add_rule(pass, &rule);
         is_full = text_overflowed(pass->out);
         if (is_full) {
-            rule.obstacle = "so many rules, and so none from there on";
+            rule.obstacle = "this many rules (none are used from that line on)";
         }
         if (pass->own == NULL && rule.obstacle != NULL) {
             source->rejects(source->owner, line.number, rule.obstacle);

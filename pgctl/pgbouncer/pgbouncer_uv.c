@@ -247,7 +247,7 @@ static void on_written(uv_work_t *work, int status)
     if (write->status == STATUS_OK) {
         pgbouncer->written_number = write->number;
     } else {
-        log_error("PgBouncer does not learn where the primary is: %s", write->err.text);
+        log_error("could not give PgBouncer the address of the primary: %s", write->err.text);
         pgbouncer->failed_number = write->number;
         try_again_later(pgbouncer, AGAIN_MS);
     }
@@ -306,8 +306,8 @@ static void fail(struct console *console, const char *why)
 {
     if (!console->fails) {
         log_warning(
-            "PgBouncer at %s port %d does not answer: %s; until it does, its clients see errors "
-            "when the primary changes",
+            "PgBouncer at %s port %d is not responding: %s; until it responds, its clients see "
+            "errors when the primary changes",
             console->host, (int)console->pgbouncer->conf->port, why);
     }
     console->fails = true;
@@ -433,8 +433,8 @@ static void make_plan(struct console *console, const char *command, const struct
             stuck_plan_resumes(result, plan);
             if (plan->count > 0) {
                 log_warning(
-                    "PgBouncer at %s: paused databases are resumed, because a daemon may have left "
-                    "them so; if that PAUSE was yours, give it again",
+                    "PgBouncer at %s: resuming paused databases, because a daemon may have left "
+                    "them paused; if you paused them, run PAUSE again",
                     console->host);
             }
         }
@@ -446,14 +446,14 @@ static void make_plan(struct console *console, const char *command, const struct
             pgbouncer->conf->kill_on_failover, plan);
         if (plan->count > 0) {
             log_info(
-                "PgBouncer at %s: connections still wait for a former primary, and are ended",
+                "PgBouncer at %s: closing connections that are still waiting for a former primary",
                 console->host);
         }
     }
     if (plan->left_count > 0) {
         log_warning(
-            "PgBouncer at %s: %u connections still wait for a former primary, and keep their "
-            "places in the pool; with pgbouncer.kill_on_failover the daemon would end them",
+            "PgBouncer at %s: %u connections are still waiting for a former primary, and occupy "
+            "the pool; with pgbouncer.kill_on_failover the daemon would close them",
             console->host, plan->left_count);
     }
     if (plan->count == 0) {
@@ -473,7 +473,7 @@ static void look_for_stranded(struct console *console, const struct sql_result *
     stuck_plan_stranded(sockets, &console->pgbouncer->lost, &console->plan, stranded);
     if (console->sweep == SWEEP_LOOK && console->plan.count + stranded->count > 0) {
         log_info(
-            "PgBouncer at %s: %u clients came by the floating address, and are ended",
+            "PgBouncer at %s: disconnecting %u clients that connected through the VIP",
             console->host, console->plan.count + stranded->count);
     }
     if (console->plan.count == 0) {
@@ -501,8 +501,8 @@ static void on_aborted(uv_work_t *work, int status)
     console->sweep = SWEEP_DONE;
     if (console->abort.doubt.text[0] != '\0' && console->abort.stranded.waiting_count > 0) {
         log_warning(
-            "PgBouncer at %s: all clients that wait are ended, because %s; PgBouncer 1.24 would "
-            "spare those of other addresses",
+            "PgBouncer at %s: disconnecting all waiting clients, because %s; PgBouncer 1.24 would "
+            "keep the clients of other addresses",
             console->host, console->abort.doubt.text);
         console->sweep = SWEEP_EXPIRE;
         console->has_short_timeout = true;
@@ -532,8 +532,8 @@ static void await_expiry(struct console *console, const struct sql_result *socke
         console->sweep = SWEEP_DONE;
     } else if (time_since(clock_boot_ms(), console->expire_ms) >= EXPIRE_MS) {
         log_error(
-            "PgBouncer at %s keeps clients of the floating address, so what they have queued may "
-            "still run",
+            "PgBouncer at %s still has clients that connected through the VIP, so their queued "
+            "statements may still run",
             console->host);
         console->sweep = SWEEP_DONE;
     } else {
@@ -545,7 +545,7 @@ static void await_expiry(struct console *console, const struct sql_result *socke
 static void note_sweep(struct console *console, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE) { /* The other clients must go on. */
-        log_error("PgBouncer at %s refuses %s: %s", console->host, console->command, result->text);
+        log_error("PgBouncer at %s rejected %s: %s", console->host, console->command, result->text);
         console->sweep = SWEEP_DONE;
     } else if (console->sweep == SWEEP_LOOK) {
         look_for_stranded(console, result);
@@ -565,7 +565,7 @@ static void note_sweep(struct console *console, const struct sql_result *result)
 static void note_step(struct console *console, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE) {
-        log_info("PgBouncer at %s refuses %s: %s", console->host, console->command, result->text);
+        log_info("PgBouncer at %s rejected %s: %s", console->host, console->command, result->text);
     } else if (!text_starts_with(console->command, "KILL_CLIENT")) {
         log_info("PgBouncer at %s: %s", console->host, console->command);
     }
@@ -584,24 +584,24 @@ static void note_success(struct console *console, const char *command)
         console->has_short_timeout = false;
     }
     if (text_equal(command, "RELOAD") && pgbouncer->written_number == 0) {
-        log_info("PgBouncer at %s has read its certificate again", console->host);
+        log_info("PgBouncer at %s reloaded its certificate", console->host);
     } else if (text_equal(command, "RELOAD")) {
         console->may_be_stuck = pgbouncer->other_count > 0;
         free(console->led);
         console->led = NULL;
         log_info(
-            "PgBouncer at %s: clients are led to %s:%u", console->host, pgbouncer->host,
+            "PgBouncer at %s: clients are routed to %s:%u", console->host, pgbouncer->host,
             (unsigned)pgbouncer->port);
     } else if (text_equal(command, "RECONNECT")) {
         console->must_reconnect = false;
-        log_info("PgBouncer at %s renews its connections", console->host);
+        log_info("PgBouncer at %s is reconnecting", console->host);
     } else if (text_equal(command, "PAUSE")) {
         console->state = STATE_HELD;
         console->resume_ms = pgbouncer->is_after_crash ? clock_boot_ms() + RETRY_MS : 0;
-        log_info("PgBouncer at %s: clients wait", console->host);
+        log_info("PgBouncer at %s: clients are paused", console->host);
     } else {
         console->state = STATE_OPEN;
-        log_info("PgBouncer at %s: clients go on", console->host);
+        log_info("PgBouncer at %s: clients are resumed", console->host);
     }
 }
 
@@ -628,7 +628,7 @@ static void on_result(void *owner, const struct sql_result *result)
         }
     } else if (text_equal(command, "RELOAD") && result->sqlstate[0] != '\0') {
         /* Something in its settings is wrong. Clients must go on all the same. */
-        log_warning("PgBouncer at %s does not reload: %s", console->host, result->text);
+        log_warning("PgBouncer at %s could not reload: %s", console->host, result->text);
         console->command = NULL;
     } else {
         fail(console, result->text);

@@ -55,7 +55,7 @@ enum status port_file_claim(struct err *err)
     }
     if (fcntl(fd, F_SETLK, &lock) != 0) {
         (void)close(fd);
-        return ERR(err, REFUSED, "another watcher runs on this machine");
+        return ERR(err, REFUSED, "another watcher is running on this machine");
     }
     return STATUS_OK; /* The file stays open, because that holds the lock. */
 }

@@ -528,7 +528,7 @@ enum status facts_pq_read_settings(
     }
     load_ms = read_time(&reader, SETTINGS_COLUMN_LOAD_TIME);
     if (reader.bad || load_ms == 0) {
-        return ERR(err, INVALID, "the time of the last reload makes no sense");
+        return ERR(err, INVALID, "the time of the last reload is not valid");
     }
     memory->settings_wall_ms = load_ms;
     facts->has_sync_option = text_equal(setting(result, SETTINGS_COLUMN_SYNC_OPTION), "t");
@@ -569,7 +569,7 @@ enum status facts_pq_read(
     read_server(&reader, &new_memory, &new_facts);
     read_replicas(&reader, &new_facts);
     if (reader.bad) {
-        return ERR(err, INVALID, "column %u of the status query makes no sense", reader.bad_column);
+        return ERR(err, INVALID, "column %u of the status query is not valid", reader.bad_column);
     }
     *memory = new_memory;
     memory->is_prepared = true;

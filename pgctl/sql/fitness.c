@@ -10,14 +10,14 @@ enum pg_unfit fitness_judge(const struct fitness_signs *signs, char why[PG_TEXT_
 
     text_init(&text, why, PG_TEXT_SIZE);
     if (signs->shuts_down) {
-        text_add(&text, "somebody is shutting it down, and nobody can log in");
+        text_add(&text, "it is being shut down externally, and accepts no logins");
         return PG_UNFIT_SHUTTING;
     }
     if (signs->lost[0] != '\0') {
         text_addf(
             &text,
-            signs->lost[0] == '/' ? "the files of a tablespace are gone from \"%s\""
-                                  : "\"%s\" is gone from its data directory",
+            signs->lost[0] == '/' ? "the files of a tablespace are missing from \"%s\""
+                                  : "\"%s\" is missing from its data directory",
             signs->lost);
         return PG_UNFIT_BROKEN;
     }
@@ -27,13 +27,13 @@ enum pg_unfit fitness_judge(const struct fitness_signs *signs, char why[PG_TEXT_
     }
     if (signs->is_silent && !signs->is_blocked) {
         text_add(
-            &text, signs->commits ? "a log-in and a commit do not come back"
-                                  : "a log-in does not come back");
+            &text, signs->commits ? "a test login and commit do not complete"
+                                  : "a test login does not complete");
         return PG_UNFIT_SILENT;
     }
     /* The clients that wait for the disk may have all connections, so that ours is refused. */
     if (signs->has_status && signs->wal_stood_ms >= FITNESS_SILENT_MS) {
-        text_add(&text, "no WAL gets to its disk");
+        text_add(&text, "no WAL is being written to its disk");
         return PG_UNFIT_SILENT;
     }
     if (signs->is_damaged || (signs->is_full && !signs->is_blocked)) {
@@ -41,11 +41,11 @@ enum pg_unfit fitness_judge(const struct fitness_signs *signs, char why[PG_TEXT_
         return PG_UNFIT_BROKEN;
     }
     if (signs->lacked != NULL) {
-        text_addf(&text, "it lacks the files of the tablespace in \"%s\"", signs->lacked);
+        text_addf(&text, "it is missing the files of the tablespace in \"%s\"", signs->lacked);
         return PG_UNFIT_LACKING;
     }
     if (signs->refusal != NULL) {
-        text_print(why, PG_TEXT_SIZE, "nobody can log in: %s", signs->refusal);
+        text_print(why, PG_TEXT_SIZE, "all logins fail: %s", signs->refusal);
         return PG_UNFIT_REFUSING;
     }
     return PG_FIT;

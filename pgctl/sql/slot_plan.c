@@ -104,13 +104,13 @@ static const char *why_drop(const struct slot_scene *scene, const struct slot_fo
     }
     if (slot->is_logical) {
         return scene->in_recovery && scene->follows
-                   ? "it is logical, and would only keep WAL on a replica. To keep such a slot, "
+                   ? "it is logical, and would only retain WAL on a replica. To keep such a slot, "
                      "list it in ignore_slots"
                    : NULL;
     }
     if (wish == NULL) {
-        return scene->use_slots ? "no member needs it, it is not in `slots`, and nobody reads it. "
-                                  "To keep such a slot, list it in ignore_slots"
+        return scene->use_slots ? "no member needs it, it is not in `slots`, and it has no "
+                                  "consumer. To keep such a slot, list it in ignore_slots"
                                 : NULL;
     }
     if (!wish->is_kept) {
@@ -121,8 +121,8 @@ static const char *why_drop(const struct slot_scene *scene, const struct slot_fo
         return "it has lost its WAL";
     }
     return slot->has_xmin && wish->is_elsewhere
-               ? "its reader now streams from another server. That is routine, and keeps the slot "
-                 "from holding back VACUUM"
+               ? "its consumer now streams from another server. This is routine, and keeps the "
+                 "slot from holding back VACUUM"
                : NULL;
 }
 

@@ -388,7 +388,7 @@ static bool has_stream_ended(struct sql_pq *pq)
 
     PQfreemem(message);
     if (size > 0) {
-        fail(pq, SQL_FAILURE_STREAMS, "the server streams WAL, which nobody takes here");
+        fail(pq, SQL_FAILURE_STREAMS, "the server unexpectedly started streaming WAL");
     }
     pq->streams = size >= 0;
     return size < 0; /* A result says why. */

@@ -227,12 +227,12 @@ static void fail_timeout(struct sql *sql)
     struct sql_result result = {.failure = SQL_FAILURE_TIMEOUT};
 
     if (sql->state == STATE_UP) {
-        ERR(&err, TIMEOUT, "no answer to a query in time");
+        ERR(&err, TIMEOUT, "a query timed out");
         text_copy_cut(result.text, sizeof result.text, err.text);
         fail(sql, SQL_FAILURE_TIMEOUT, &err, &result);
         return;
     }
-    ERR(&err, TIMEOUT, "could not connect in time");
+    ERR(&err, TIMEOUT, "the connection attempt timed out");
     fail(sql, SQL_FAILURE_TIMEOUT, &err, NULL);
 }
 
@@ -406,7 +406,7 @@ static void advance_connecting(struct sql *sql)
 
     end_watch(sql);
     if (is_strangers(sql)) {
-        ERR(&err, REFUSED, "another program listens at port %s", find_setting(sql, "port"));
+        ERR(&err, REFUSED, "another program is listening on port %s", find_setting(sql, "port"));
         fail(sql, SQL_FAILURE_OTHER, &err, NULL);
         return;
     }
@@ -662,7 +662,7 @@ enum status sql_query(
         return ERR(err, REFUSED, "there is no connection");
     }
     if (sql->queue_count == SQL_QUEUE_MAX) {
-        return ERR(err, FULL, "%d queries are waiting already", SQL_QUEUE_MAX);
+        return ERR(err, FULL, "%d queries are already waiting", SQL_QUEUE_MAX);
     }
     sql->queue[(sql->queue_first + sql->queue_count) % SQL_QUEUE_MAX] = (struct query){
         .text = copy_string(text), .timeout_ms = timeout_ms, .callback = callback, .owner = owner};

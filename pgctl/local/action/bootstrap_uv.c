@@ -117,7 +117,8 @@ static void add_user(struct roles *roles, const struct node *user, bool membersh
         struct role_option option;
 
         if (node_text(at) == NULL || !role_option_read(at->text, &option)) {
-            text_print(roles->bad, sizeof roles->bad, "user \"%s\" has a wrong option", user->key);
+            text_print(
+                roles->bad, sizeof roles->bad, "user \"%s\" has an invalid option", user->key);
             return;
         }
         says_login = says_login || text_equal(option.subject, "login");
@@ -130,7 +131,7 @@ static void add_user(struct roles *roles, const struct node *user, bool membersh
     if (!memberships) {
         if (password != NULL && has_own_password(roles->local, user->key)) {
             log_warning(
-                "bootstrap.users.%s.password is ignored; this role has the password of "
+                "bootstrap.users.%s.password is ignored; this role uses the password in "
                 "postgresql.authentication",
                 user->key);
             password = NULL;
@@ -203,7 +204,7 @@ static void connect_as_superuser(struct local *local)
 static void on_roles(struct local *local, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE) {
-        local_fail(local, "could not make the roles: %s", result->text);
+        local_fail(local, "could not create the roles: %s", result->text);
         return;
     }
     step_next(local);
@@ -244,10 +245,9 @@ static void after_command(struct local *local, const struct run_result *result)
 
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
-        log_warning(
-            "post_bootstrap is run again, on the database as it has left it. If it cannot run "
-            "twice, stop all daemons, empty postgresql.data_dir and raft.data_dir on all nodes, "
-            "and start them again");
+        log_warning("running post_bootstrap again, on the database as the previous run left it. If "
+                    "it cannot run twice, stop all daemons, empty postgresql.data_dir and "
+                    "raft.data_dir on all nodes, and start them again");
         local_fail(local, "post_bootstrap failed: %s", why);
         return;
     }

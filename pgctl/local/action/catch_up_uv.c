@@ -88,7 +88,7 @@ static bool read_places(
     uint64_t lsn;
 
     if (result->failure != SQL_FAILURE_NONE) {
-        log_warning("it is not known how far the successor is: %s", result->text);
+        log_warning("could not read the candidate's WAL position: %s", result->text);
         return false;
     }
     *places = (struct places){.slowest_lsn = UINT64_MAX};
@@ -218,7 +218,7 @@ static void fill(struct local *local, const struct places *places)
     /* The stop waits until every standby has all WAL, and nobody can write then. */
     if (bytes == 0 && places->slowest_lsn < catch_up->commit_lsn &&
         catch_up->stood_action != local->action.id) {
-        step_tell_preparing(local, "%s", "another replica gets the last WAL");
+        step_tell_preparing(local, "%s", "another replica is receiving the last WAL");
         await_arrival(local, places->slowest_lsn);
         return;
     }
@@ -232,7 +232,7 @@ static void fill(struct local *local, const struct places *places)
                                 : catch_up->piece_bytes / 2;
     catch_up->piece_bytes = u64_max(catch_up->piece_bytes, PIECE_BYTES_MIN);
     step_tell_preparing(
-        local, "\"%s\" gets the rest of the WAL segment: %" PRIu64 " %%",
+        local, "\"%s\" is receiving the rest of the WAL segment: %" PRIu64 " %%",
         local->action.successor.name, 100 - bytes * 100 / local->control.segment_bytes);
     commit(local, u64_min(bytes, catch_up->piece_bytes));
 }
@@ -274,12 +274,12 @@ static void await_replay(struct local *local, const struct places *places)
     if ((is_in_vain || catch_up_time_left(local) == 0) &&
         (!is_switchover(local) || is_short(local, places, bytes))) {
         log_warning(
-            "\"%s\" does not catch up in replay, so clients will wait while it replays %s", name,
+            "replay on \"%s\" is not catching up, so clients will wait while it replays %s", name,
             size);
         catch_up->vain_action = local->action.id;
     } else if (is_in_vain) {
         local_fail(
-            local, "\"%s\" does not catch up in replay (%s): wait, or ask for a failover", name,
+            local, "replay on \"%s\" is not catching up (%s): wait, or request a failover", name,
             size);
         return;
     }

@@ -128,7 +128,7 @@ static enum status check_valid(const struct files_look *look, struct err *err)
     return look->data == PG_DATA_VALID
                ? STATUS_OK
                : ERR(err, CORRUPT,
-                     "the new data directory is %s, although the program that made it reported "
+                     "the new data directory is %s, although the program that created it reported "
                      "success: check that program and its options",
                      pg_data_name(look->data));
 }
@@ -342,7 +342,7 @@ static void judge_backup(struct local *local)
     if (expected != 0 && local->control.system_identifier != expected) {
         (void)snprintf(
             why, sizeof why,
-            "the backup has system identifier %" PRIu64 ", and the cluster has %" PRIu64,
+            "the backup has system identifier %" PRIu64 ", but the cluster has %" PRIu64,
             local->control.system_identifier, expected);
         try_next_method(local, why);
     } else if (!has_source(local) && local->control.backup_start_lsn != 0) {
@@ -471,8 +471,8 @@ static void refuse_for_room(struct local *local)
 
     text_print(
         local->facts.why_not_kept, sizeof local->facts.why_not_kept,
-        "no room for a clone beside the old data: run `" WORDS_REINIT "`, or "
-        "have %" PRIu64 " MB free in %s",
+        "not enough disk space to clone while keeping the old data: run `" WORDS_REINIT
+        "`, or make sure that %" PRIu64 " MB are free in %s",
         needed->bytes / MEGABYTE + 1, needed->dir);
     refuse(local);
 }
@@ -514,7 +514,7 @@ static void after_check_copy(struct local *local, struct job *job)
         return;
     }
     if (job->status != STATUS_OK) {
-        log_warning("this clone is kept all the same: %s", job->err.text);
+        log_warning("keeping this clone anyway: %s", job->err.text);
     }
     finish_clone(local);
 }
@@ -551,7 +551,7 @@ static bool is_forbidden(const char *option)
     for (size_t i = 0; i < ARRAY_SIZE(forbidden); i++) {
         if (text_equal(option, forbidden[i])) {
             log_warning(
-                "option \"%s\" of basebackup is left out, because the daemon sets it", option);
+                "option \"%s\" of basebackup is ignored, because the daemon sets it", option);
             return true;
         }
     }
@@ -660,7 +660,7 @@ static void on_basebackup_line(struct local *local, const char *line)
             text_starts_with(file, "./") ? &file[2] : file);
         clone->damaged_file[strcspn(clone->damaged_file, "\"")] = '\0';
     } else if (clone->damaged_file[0] == '\0' && strstr(line, "checksum error occurred") != NULL) {
-        text_copy_cut(clone->damaged_file, sizeof clone->damaged_file, "a file that its log names");
+        text_copy_cut(clone->damaged_file, sizeof clone->damaged_file, "a file named in its log");
     }
     step_tell(local, line);
 }
@@ -750,7 +750,7 @@ static void next_method(struct local *local)
     const char *method = method_at(local, local->attempt);
 
     if (method == NULL) {
-        local_fail(local, "there is no method to make a replica");
+        local_fail(local, "there is no method to create a replica");
     } else if (text_equal(method, "basebackup")) {
         run_basebackup(local);
     } else if (method_says(&local->pg, method, "keep_data")) {
@@ -799,7 +799,8 @@ static enum status try_to_keep(struct job *job, struct clone *clone, struct err 
     enum status status;
 
     if (clone->needed.bytes != 0 && !files_has_room(&clone->needed)) {
-        return ERR(err, FULL, "\"%s\" has no room for a second copy", clone->needed.dir);
+        return ERR(
+            err, FULL, "\"%s\" does not have enough space for a second copy", clone->needed.dir);
     }
     status = files_check_room(&job->files, args->plan, &clone->had, err);
     clone->needed = clone->had;
@@ -881,7 +882,7 @@ static enum status clear_way(struct job *job, struct clone *clone, struct err *e
     }
     log_warning(
         "deleting the old data directory before the clone, because %s, and %s", err->text,
-        clone->may_discard ? "two other nodes run with whole data" : "it is incomplete");
+        clone->may_discard ? "two other nodes are running with intact data" : "it is incomplete");
     return give_up_old(job, clone, err);
 }
 
@@ -902,7 +903,8 @@ static enum status work_prepare(struct job *job, struct err *err)
     }
     if (status == STATUS_OK && clone->is_reinit && clone->old == OLD_KEPT &&
         (args->is_refused || clone->needed.bytes != 0)) {
-        log_warning("deleting the old data directory, because the clone cannot be made beside it");
+        log_warning(
+            "deleting the old data directory, because the clone cannot be created alongside it");
         args->is_refused = false;
         clone->old = OLD_GONE;
         status = files_drop_old(&job->files, err);
@@ -928,8 +930,7 @@ static void skip_method(struct local *local)
 {
     const char *method = method_at(local, local->attempt++);
 
-    log_warning(
-        "replica method \"%s\" is left out, because it would destroy the old files", method);
+    log_warning("replica method \"%s\" is skipped, because it would destroy the old files", method);
     if (method_at(local, local->attempt) != NULL) {
         wipe_again(local);
     } else if (local->clone->has_run_method) {
@@ -937,8 +938,8 @@ static void skip_method(struct local *local)
     } else {
         text_print(
             local->facts.why_not_kept, sizeof local->facts.why_not_kept,
-            "replica method \"%s\" cannot clone beside the old data: run `" WORDS_REINIT
-            "` to give them up, or add the method basebackup",
+            "replica method \"%s\" cannot clone while keeping the old data: run `" WORDS_REINIT
+            "` to discard that data, or add the method basebackup",
             method);
         refuse(local);
     }
@@ -985,7 +986,7 @@ static void wipe_again(struct local *local)
     struct prepare_args *args;
 
     if (method == NULL) {
-        local_fail(local, "there is no method to make a replica");
+        local_fail(local, "there is no method to create a replica");
         return;
     }
     clone->is_custom = !text_equal(method, "basebackup");
@@ -1107,8 +1108,8 @@ static enum status work_lacks(struct job *job, struct err *err)
         if (status == STATUS_REFUSED) {
             return ERR(
                 err, IO,
-                "the source lacks the files of its tablespace in \"%s\": bring them back there, or "
-                "drop the tablespace",
+                "the source is missing the files of its tablespace in \"%s\": restore them there, "
+                "or drop the tablespace",
                 lacks[i].place.source);
         }
     }
@@ -1131,7 +1132,7 @@ static void accept_source(struct local *local, const struct sql_result *result, 
     struct job *job;
 
     if (result->failure != SQL_FAILURE_NONE) {
-        log_warning("the source does not say where its tablespaces are: %s", result->text);
+        log_warning("could not read the tablespace locations of the source: %s", result->text);
     }
     if (find_lacked(result) <= PG_LACKS_NONE) {
         next(local);
@@ -1175,7 +1176,7 @@ static void on_tablespaces(struct local *local, const struct sql_result *result)
     if (result->row_count > FILES_TABLESPACES_MAX) {
         log_warning(
             "the source has more than %d tablespaces; if the clone fails, empty the directories of "
-            "the others by hand",
+            "the others manually",
             FILES_TABLESPACES_MAX);
     }
     for (uint32_t i = 0; i < result->row_count && i < FILES_TABLESPACES_MAX; i++) {
@@ -1271,8 +1272,8 @@ void action_clone(struct local *local)
         local->facts.data == PG_DATA_UNKNOWN) {
         local_finish(
             local, PG_RESULT_REFUSED, (struct pg_position){0},
-            "the data directory is %s, so it is left alone, and no clone replaces it: repair it, "
-            "or move it away",
+            "the data directory is %s, so it is left unchanged and is not replaced by a clone: "
+            "repair it, or move it away",
             pg_data_name(local->facts.data));
         return;
     }

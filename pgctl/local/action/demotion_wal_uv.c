@@ -50,7 +50,8 @@ static void after_command(struct local *local, const struct run_result *result)
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
         local_fail(
-            local, "archive_command fails, so a promotion there would lose commits: %s%s",
+            local,
+            "archive_command is failing, so promoting the other cluster would lose commits: %s%s",
             strstr(local->demotion_wal->command, " --archive-async") == NULL
                 ? ""
                 : "move --archive-async from it to pgbackrest.conf; ",
@@ -127,7 +128,7 @@ static void take_command(struct local *local, const char *found)
 static void on_command(struct local *local, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE) {
-        local_fail(local, "it is not known whether the archive has all WAL: %s", result->text);
+        local_fail(local, "could not check whether the archive has all WAL: %s", result->text);
         return;
     }
     if (result->row_count == 0) {
@@ -137,10 +138,9 @@ static void on_command(struct local *local, const struct sql_result *result)
     /* A replica takes all WAL that it receives for archived. */
     if (local->action.demotion == PG_DEMOTION_TAKEN_OVER) {
         local_fail(
-            local,
-            "this cluster lost its primary during demote-cluster, so the archive may lack its "
-            "last commits: before you promote the other cluster, run promote-cluster here, "
-            "then demote-cluster again");
+            local, "this cluster lost its primary during demote-cluster, so its last commits may "
+                   "be missing from the archive: before you promote the other cluster, run "
+                   "promote-cluster here, then demote-cluster again");
         return;
     }
     take_command(local, sql_cell(result, 0, 0));

@@ -84,8 +84,8 @@ static void after_auto(struct local *local, struct job *job)
         (void)problem_set(local, FINDING_ALTER_SYSTEM_TAKEN_BACK, why);
         act_log(
             "settings",
-            "PostgreSQL did not start; it is started again without what ALTER SYSTEM has set since "
-            "the last start, and postgresql.auto.conf.refused keeps that: %s",
+            "PostgreSQL did not start; retrying without the ALTER SYSTEM changes since the last "
+            "start, which are saved in postgresql.auto.conf.refused: %s",
             why);
     }
     if (!args->is_disk_full && !local->went_back && ended_by_itself(local) &&
@@ -94,13 +94,13 @@ static void after_auto(struct local *local, struct job *job)
         (void)problem_set(local, FINDING_SETTINGS_TAKEN_BACK, why);
         act_log(
             "settings",
-            "PostgreSQL did not start with the new settings; it has those of its last start until "
+            "PostgreSQL did not start with the new settings; it uses those of its last start until "
             "you change them or reload: %s",
             why);
     } else {
         check_forget(local);
     }
-    local_fail(local, "PostgreSQL ended while it was starting: %s", why);
+    local_fail(local, "PostgreSQL exited during startup: %s", why);
 }
 
 static enum status work_auto(struct job *job, struct err *err)

@@ -109,7 +109,8 @@ void action_follow(struct local *local)
         local->facts.system_identifier != local->action.system_identifier) {
         local_finish(
             local, PG_RESULT_REFUSED, (struct pg_position){0},
-            "system identifier %" PRIu64 " is another cluster's", local->facts.system_identifier);
+            "system identifier %" PRIu64 " belongs to another cluster",
+            local->facts.system_identifier);
         return;
     }
     demotion_wal_archive(local, ask_upstream);
@@ -193,7 +194,7 @@ static void on_positions(struct local *local, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         !pg_lsn_parse(sql_cell(result, 0, 0), &received) ||
         !pg_lsn_parse(sql_cell(result, 0, 1), &replayed)) {
-        local_fail(local, "PostgreSQL does not tell where its WAL ends: %s", result->text);
+        local_fail(local, "could not read the end of WAL from PostgreSQL: %s", result->text);
         return;
     }
     facts->received_lsn = received;
@@ -241,7 +242,7 @@ static void give_up_cut(struct local *local, const char *why)
 {
     local_fail(
         local, "%s",
-        kill_what_hangs(local) ? "its postmaster or WAL receiver hangs, and is killed" : why);
+        kill_what_hangs(local) ? "its postmaster or WAL receiver is hung, and is killed" : why);
 }
 
 static void look_for_receiver(struct local *local)
@@ -264,7 +265,7 @@ static void look_for_receiver(struct local *local)
     if (local->attempt >= wanted) {
         finish_cut(local);
     } else if (time_since(clock_boot_ms(), local->step_ms) > CUT_LIMIT_MS) {
-        give_up_cut(local, "a WAL receiver or restore_command does not end: look at its disk");
+        give_up_cut(local, "a WAL receiver or restore_command does not exit: check its disk");
     } else {
         step_poll(local, LOCAL_POLL_MS, look_for_receiver);
     }
@@ -288,7 +289,7 @@ static void on_settings(struct local *local, const struct sql_result *result)
         give_up_cut(
             local, result->failure != SQL_FAILURE_NONE
                        ? result->text
-                       : "primary_conninfo is still set; is it given on the command line?");
+                       : "primary_conninfo is still set; is it specified on the command line?");
     } else {
         step_poll(local, LOCAL_POLL_MS / 2, ask_settings);
     }

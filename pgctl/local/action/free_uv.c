@@ -182,7 +182,8 @@ static void find_and_arm(struct local *local)
         step_poll(local, FOUND_POLL_MS, find_and_arm);
     } else if (deadline.end_ms == 0) {
         local_fail(
-            local, "somebody has started PostgreSQL meanwhile; the daemon tries again by itself");
+            local,
+            "PostgreSQL was started externally in the meantime; the daemon retries automatically");
     } else {
         step_guard(
             local, guard_client_promoted(&local->guard, local->action.epoch, deadline), on_armed);

@@ -93,12 +93,12 @@ static enum status work_forget_password(struct job *job, struct err *err)
 static void after_failure(struct local *local, struct job *job)
 {
     if (job->status != STATUS_OK) {
-        log_warning("a file with the superuser's password is left: %s", job->err.text);
+        log_warning("could not remove a file with the superuser's password: %s", job->err.text);
     }
     local_fail(
-        local, "making the data directory failed: %s%s", job->text,
+        local, "could not create the data directory: %s%s", job->text,
         strstr(job->text, "invalid locale name") != NULL
-            ? "; install it, or choose one of `locale -a`"
+            ? "; install it, or choose one from `locale -a`"
             : "");
 }
 
@@ -131,7 +131,7 @@ static bool is_forbidden(const char *option)
 
     for (size_t i = 0; i < ARRAY_SIZE(forbidden); i++) {
         if (text_equal(option, forbidden[i])) {
-            log_warning("option \"%s\" of initdb is left out, because the daemon sets it", option);
+            log_warning("option \"%s\" of initdb is ignored, because the daemon sets it", option);
             return true;
         }
     }
@@ -262,9 +262,9 @@ static void set_locale(const struct local *local, struct run_spec *spec)
         return;
     }
     if (!has_option(local, "locale", "no-locale")) {
-        log_warning(
-            "the locale of the daemon's environment (LANG, LC_*) is not installed: without a "
-            "locale in bootstrap.initdb the new cluster has C, which sorts by bytes");
+        log_warning("the locale in the daemon's environment (LANG, LC_*) is not installed: unless "
+                    "bootstrap.initdb specifies a locale, the new cluster uses C, which sorts by "
+                    "byte value");
     }
     run_spec_env(spec, "LC_ALL=C");
 }
@@ -616,13 +616,14 @@ void action_initdb(struct local *local)
         (local->facts.data != PG_DATA_EMPTY && local->facts.data != PG_DATA_PARTIAL)) {
         local_finish(
             local, PG_RESULT_REFUSED, (struct pg_position){0},
-            "the data directory is %s: it is left alone", pg_data_name(local->facts.data));
+            "the data directory is %s: it is left unchanged", pg_data_name(local->facts.data));
         return;
     }
     if (local->conf->bootstrap.custom == NULL && !can_log_in(local)) {
         local_finish(
             local, PG_RESULT_REFUSED, (struct pg_position){0},
-            "nobody could log in as \"%s\": set postgresql.authentication.superuser.password",
+            "it would be impossible to log in as \"%s\": set "
+            "postgresql.authentication.superuser.password",
             local_superuser(local));
         return;
     }

@@ -51,7 +51,7 @@ static void go_on(struct local *local)
 
 static void give_up(struct local *local, const char *why)
 {
-    log_warning("transactions that only this node has are not reported: %s", why);
+    log_warning("could not report the transactions that exist only on this node: %s", why);
     go_on(local);
 }
 
@@ -66,7 +66,7 @@ static void after_list(struct local *local, struct job *job)
     struct list_args *args = job_args(job, sizeof *args);
 
     if (job->status != STATUS_OK) {
-        log_warning("`pgbatonctl lost` may list rows that are back: %s", job->err.text);
+        log_warning("`pgbatonctl lost` may list rows that exist again: %s", job->err.text);
     }
     local->lost->count = 0;
     for (uint32_t i = 0; i < args->lost_count; i++) {
@@ -164,7 +164,7 @@ static void after_dump(struct local *local, const struct run_result *result)
         return;
     }
     if (has_failed) {
-        log_warning("pg_waldump did not list all transactions that only this node has");
+        log_warning("pg_waldump did not list all transactions that exist only on this node");
     }
     job = job_new(local, work_finish, after_finish);
     args = job_args(job, sizeof *args);
@@ -250,7 +250,7 @@ static void copy_up_to(struct local *local, struct pg_position end)
         go_on(local);
         return;
     }
-    step_tell(local, "it copies WAL that only it has to <data_dir>.lost");
+    step_tell(local, "it is copying WAL that no other node has to <data_dir>.lost");
     job = job_new(local, work_begin, after_begin);
     args = job_args(job, sizeof *args);
     job->may_fail = true;
@@ -289,7 +289,7 @@ static void after_history(struct local *local, struct job *job)
     uint64_t *shared_lsn = &local->action.shared_lsn;
 
     if (lsn == 0) {
-        log_warning("it is not known where the timeline of this node begins");
+        log_warning("could not determine where the timeline of this node begins");
     } else if (*shared_lsn == 0 || lsn < *shared_lsn) {
         local->lost->from_lsn = *shared_lsn = lsn;
     }
@@ -331,8 +331,8 @@ static enum status work_fork(struct job *job, struct err *err)
 
 static void copy_without_fork(struct local *local)
 {
-    log_warning("it is not known where the restored data part from these, so `pgbatonctl lost` may "
-                "list rows that exist");
+    log_warning("could not determine where the restored data diverges from this node's, so "
+                "`pgbatonctl lost` may list rows that exist");
     step_disconnect(local);
     copy_up_to(local, local->facts.wal_end);
 }

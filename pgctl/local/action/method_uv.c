@@ -149,12 +149,12 @@ static enum status work_end(struct job *job, struct err *err)
     args->plan->run = FILES_RUN_USUAL;
     if (run == FILES_RUN_USUAL &&
         needs_second_run(result, work, was_missing, job->files.data_dir)) {
-        args->runs_again = "an empty data directory, so it runs again with one";
+        args->runs_again = "an empty data directory, so it is run again with one";
         args->plan->run = has_missed_file(result) ? FILES_RUN_SECOND : FILES_RUN_USUAL;
     } else if (
         run == FILES_RUN_SECOND && result->exit_code <= SIGNALLED &&
         !(run_succeeded(result) && files_has_database(&job->files))) {
-        args->runs_again = "to make the data directory itself, so it runs again without one";
+        args->runs_again = "to create the data directory itself, so it is run again without one";
         args->plan->run = FILES_RUN_THIRD;
     }
     if (status != STATUS_OK || args->runs_again == NULL) {

@@ -98,7 +98,7 @@ static void end(struct local *local, const char *how)
 
     text_init(&text, size, sizeof size);
     amount_add_bytes(&text, warm->read_bytes);
-    log_info("\"%s\" has read %s into its cache, %s", local->action.successor.name, size, how);
+    log_info("\"%s\" loaded %s into its cache, %s", local->action.successor.name, size, how);
     if (has_own_time(local) && local->action.until_ms != 0) {
         local->action.until_ms += time_since(clock_boot_ms(), warm->since_ms);
     }
@@ -113,7 +113,7 @@ static void ask(struct local *local)
     uint8_t question[RANGES_HEADER_BYTES + RANGES_PIECE_BYTES];
 
     step_tell_preparing(
-        local, "\"%s\" warms its cache: %" PRIu64 " %%", local->action.successor.name,
+        local, "\"%s\" is prewarming its cache: %" PRIu64 " %%", local->action.successor.name,
         warm->done_bytes * 100 / warm->list_bytes);
     put_u32(&question[0], RANGES_QUESTION);
     put_u32(&question[4], ++warm->question);
@@ -129,13 +129,13 @@ static void watch(struct local *local)
     struct warm *warm = local->warm;
 
     if (warm->list != NULL && warm->done_bytes >= warm->list_bytes) {
-        end(local, "and has what the primary has cached");
+        end(local, "and now has what the primary has cached");
     } else if (warm->is_full) {
-        end(local, "and can take no more");
+        end(local, "which is now full");
     } else if (clock_boot_ms() >= warm->until_ms || local->facts.run != PG_RUN_UP) {
-        end(local, "and there is no time for more; see prewarm_timeout");
+        end(local, "and ran out of time; see prewarm_timeout");
     } else if (time_has_lasted(warm->asked_ms, ANSWER_MS, clock_boot_ms())) {
-        end(local, "and does not answer any more");
+        end(local, "and then stopped responding");
     } else {
         step_poll(local, POLL_MS, watch);
         if (warm->list != NULL && warm->asked_ms == 0) {
@@ -175,7 +175,7 @@ static void after_list(struct local *local, struct job *job)
 
     warm->has_job = false;
     if (job->status != STATUS_OK) {
-        log_warning("a part of the cache is not warmed: %s", job->err.text);
+        log_warning("part of the cache was not prewarmed: %s", job->err.text);
     }
     if (warm->lists_until_ms != 0) {
         warm->list = job->memory;
@@ -208,7 +208,7 @@ static void on_buffers(struct local *local, const struct sql_result *result)
     const bool has_list = result->failure == SQL_FAILURE_NONE && sql_cell(result, 0, 0) != NULL;
 
     if (!has_list) {
-        log_info("the cache is warmed without the list of shared buffers: %s", result->text);
+        log_info("prewarming without the list of shared buffers: %s", result->text);
     }
     list_cached(local, has_list ? sql_cell(result, 0, 0) : "");
 }
@@ -221,7 +221,7 @@ static void on_triggers(struct local *local, const struct sql_result *result)
         on_buffers(local, result);
     } else if (result->row_count > 0) {
         log_info(
-            "the cache is warmed without the list of shared buffers, because that needs a "
+            "prewarming without the list of shared buffers, because reading it requires a "
             "temporary function, which would fire the event trigger \"%s\"",
             sql_cell(result, 0, 0));
         list_cached(local, "");
@@ -256,7 +256,7 @@ void warm_begin(struct local *local, local_step *next)
     warm->is_full = false;
     warm->since_ms = clock_boot_ms();
     warm->until_ms = time_add(warm->since_ms, limit_ms);
-    step_tell_preparing(local, "%s", "the primary lists what it has in its cache");
+    step_tell_preparing(local, "%s", "the primary is listing the contents of its cache");
     step_try_here(local, list_buffers, skip_buffers);
 }
 

@@ -191,7 +191,7 @@ static void emit_marker(struct local *local, bool commits, sql_next *next)
 static void on_committed(struct local *local, const struct sql_result *result)
 {
     if (result->failure == SQL_FAILURE_STATEMENT) {
-        log_warning("PostgreSQL refuses commits, and serves all the same: %s", result->text);
+        log_warning("PostgreSQL refuses commits, but continues as the primary: %s", result->text);
         emit_marker(local, false, on_marked);
     } else {
         on_marked(local, result);
@@ -323,7 +323,7 @@ static enum status work_archive(struct job *job, struct err *err)
 
     if (args->shape.segment_bytes != 0 &&
         files_restore_partial(&job->files, args->timelines.own, args->shape, err) != STATUS_OK) {
-        log_warning("a replica that was away may have to be cloned: %s", err->text);
+        log_warning("a replica that was offline may have to be cloned again: %s", err->text);
     }
     status = files_archive_skipped(&job->files, args->timelines.own, &args->is_refused, err);
     path_print(
@@ -348,10 +348,10 @@ static void after_archive(struct local *local, struct job *job)
         archive_wake(local);
     }
     if (job->status != STATUS_OK) {
-        log_warning("the archive may lack the history of a timeline: %s", job->err.text);
+        log_warning("a timeline history file may be missing from the archive: %s", job->err.text);
     } else if (args->is_refused) {
-        log_warning("archive_command does not take the history file of a timeline that no server"
-                    " uses. If the archive has no such file, make a new base backup");
+        log_warning("archive_command failed for the history file of a timeline that no server "
+                    "uses. If that file is not in the archive, take a new base backup");
     }
 }
 
@@ -401,8 +401,8 @@ static bool ends_too_early(struct local *local, const char *replayed_text)
     high_water_put_out_of_reach(local);
     pg_lsn_print(promised_lsn, whole);
     local_fail(
-        local, "its WAL is damaged: replay ends at %s, and it had received up to %s", replayed_text,
-        whole);
+        local, "its WAL is damaged: replay ends at %s, but it had received WAL up to %s",
+        replayed_text, whole);
     return true;
 }
 
@@ -423,7 +423,7 @@ static void on_recovery(struct local *local, const struct sql_result *result)
         return;
     }
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
-        local_fail(local, "lost PostgreSQL while promoting it: %s", result->text);
+        local_fail(local, "lost the connection to PostgreSQL during promotion: %s", result->text);
         return;
     }
     if (text_equal(sql_cell(result, 0, 0), "f")) {
@@ -451,7 +451,7 @@ static void on_recovery(struct local *local, const struct sql_result *result)
 static void ask_recovery(struct local *local)
 {
     if (watch_is_gone(local) || local->facts.run == PG_RUN_DYING) {
-        local_fail(local, "PostgreSQL ended while it was being promoted: " LOCAL_SEE_LOG);
+        local_fail(local, "PostgreSQL exited during promotion: " LOCAL_SEE_LOG);
         return;
     }
     if (local->facts.mute) {
@@ -501,7 +501,7 @@ static void signal_promote(struct local *local, struct job *job)
     replay_begin_promotion(local);
     local->unprotected = true;
     if (!proc_signal((pid_t)local->status.server_pid, SIGUSR1)) {
-        local_fail(local, "PostgreSQL is gone");
+        local_fail(local, "PostgreSQL is no longer running");
         return;
     }
     local->start.checkpoint_due = true;
@@ -563,7 +563,7 @@ static void await_armed(struct local *local)
     if (time_since(clock_boot_ms(), local->step_ms) < GUARD_MS) {
         step_poll(local, REPLAY_POLL_MS, await_armed);
     } else {
-        local_fail(local, "its guard does not answer");
+        local_fail(local, "its guard is not responding");
     }
 }
 
@@ -615,7 +615,7 @@ static void write_hurry_files(struct local *local);
 static void after_find_whole(struct local *local, struct job *job)
 {
     if (job->status != STATUS_OK) {
-        log_warning("the last WAL that this node has received cannot be read: %s", job->err.text);
+        log_warning("could not read the last WAL that this node received: %s", job->err.text);
     }
     local->promotion->promised_lsn = replay_found_whole(job);
     ask_replay(local);

@@ -81,10 +81,10 @@ static void after_recovery(struct local *local, const struct run_result *result)
     local->facts.progress[0] = '\0';
     if (!has_recovered(local, result)) {
         run_explain(result, why, sizeof why);
-        local_fail(local, "the backup was not recovered: %s", why);
+        local_fail(local, "could not recover the backup: %s", why);
         return;
     }
-    log_info("the restored backup is recovered");
+    log_info("recovery of the restored backup is complete");
     local->control_known = false; /* The control file is another one. */
     local->facts.system_identifier = 0;
     check_forget(local); /* Files that it needs may have been missing. */
@@ -147,7 +147,7 @@ static void run_server(struct local *local, struct job *job)
 
     (void)job;
     log_info(
-        "recovering the restored backup to %s; this may take long",
+        "recovering the restored backup to %s; this may take a long time",
         local->recovery->to_end ? "the end of the archive" : "its target");
     text_copy_cut(
         local->facts.progress, sizeof local->facts.progress, "recovering the restored backup");

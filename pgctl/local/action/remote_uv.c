@@ -65,17 +65,17 @@ static void tell_diverged(struct local *local)
     local_finish(
         local, PG_RESULT_DIVERGED,
         (struct pg_position){.timeline = end.timeline, .lsn = local->remote_lsn},
-        "its WAL ends at %s of timeline %" PRIu32 ", and \"%s\" has other WAL after %s", ours,
+        "its WAL ends at %s on timeline %" PRIu32 ", but \"%s\" has different WAL after %s", ours,
         end.timeline, local->action.upstream.name, fork);
 }
 
 static void on_read_only(struct local *local, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
-        local_fail(local, "could not ask the server that it is to follow: %s", result->text);
+        local_fail(local, "could not query the upstream server: %s", result->text);
     } else if (text_equal(sql_cell(result, 0, 0), "on")) {
         local_fail(
-            local, "%s is a standby and has other WAL, so the next host is asked",
+            local, "%s is a standby with diverged WAL; trying the next host",
             local->action.upstream.host);
     } else {
         tell_diverged(local);
@@ -103,8 +103,8 @@ static void after_compare(struct local *local, struct job *job)
     if (!args->is_refused && lacks_last_wal(local, its_lsn)) {
         local_fail(
             local,
-            "%s lacks the last %" PRIu64
-            " bytes of WAL from here, so a promotion there would lose commits",
+            "%s is missing the last %" PRIu64
+            " bytes of this node's WAL, so promoting it would lose commits",
             local->action.upstream.host, local->action.end.lsn - its_lsn);
     } else if (!args->is_refused) {
         local->remote_next(local);
@@ -134,7 +134,8 @@ static void on_history(struct local *local, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         sql_cell(result, 0, 1) == NULL) {
-        local_fail(local, "the server that it is to follow told no history: %s", result->text);
+        local_fail(
+            local, "could not read the timeline history of the upstream server: %s", result->text);
         return;
     }
     compare(local, local->remote_timeline, sql_cell(result, 0, 1));
@@ -147,7 +148,7 @@ static bool is_same_cluster(struct local *local, const struct sql_result *result
 
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         sql_cell(result, 0, 1) == NULL) {
-        local_fail(local, "could not ask the server that it is to follow: %s", result->text);
+        local_fail(local, "could not query the upstream server: %s", result->text);
         return false;
     }
     (void)snprintf(expected, sizeof expected, "%" PRIu64, local->facts.system_identifier);
@@ -254,12 +255,12 @@ static void on_end(struct local *local, const struct sql_result *result)
     } else if (local->action.upstream.remote) {
         local_fail(
             local,
-            "%s is a standby and gets no WAL, so it would lack the last commits; `list` "
-            "there says why",
+            "%s is a standby that is not receiving WAL, so it would miss the last commits; run "
+            "`list` there to see why",
             local->action.upstream.host);
     } else {
         local_fail(
-            local, "\"%s\" gets no WAL: look at its disk and its WAL receiver",
+            local, "\"%s\" is not receiving WAL: check its disk and its WAL receiver",
             local->action.upstream.name);
     }
 }
@@ -272,7 +273,7 @@ static void ask_end(struct local *local)
 static void on_role(struct local *local, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
-        local_fail(local, "could not ask the server that it is to follow: %s", result->text);
+        local_fail(local, "could not query the upstream server: %s", result->text);
     } else if (text_equal(sql_cell(result, 0, 0), "on")) {
         ask_end(local);
     } else {

@@ -65,7 +65,7 @@ LOCAL_STATE(rewind);
 static void give_up_for_clone(struct local *local, const char *why)
 {
     local->facts.data = PG_DATA_PARTIAL;
-    local_fail(local, "it needs a clone after all: %s", why);
+    local_fail(local, "it must be cloned instead: %s", why);
 }
 
 /* The machine or the source is against it and not the data: it works when there is room again, or a
@@ -99,14 +99,14 @@ static void refuse(struct local *local, const char *what, const char *why)
 static void after_question(struct local *local, const struct sql_result *result)
 {
     if (local->facts.no_rewind_epoch != 0) {
-        local_fail(local, "it needs a clone after all: %s", local->rewind->failed);
+        local_fail(local, "it must be cloned instead: %s", local->rewind->failed);
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {
-        local_fail(local, "pg_rewind lost its source: %s", result->text);
+        local_fail(local, "pg_rewind lost the connection to its source: %s", result->text);
         return;
     }
-    refuse(local, "pg_rewind could not begin", local->rewind->failed);
+    refuse(local, "pg_rewind could not start", local->rewind->failed);
 }
 
 static void undo(struct local *local);
@@ -122,7 +122,8 @@ static enum status work_undo(struct job *job, struct err *err)
 static void after_undo(struct local *local, struct job *job)
 {
     if (job->status != STATUS_OK) {
-        log_warning("the data directory is whole, but it is marked: %s", job->err.text);
+        log_warning(
+            "the data directory is intact, but is still marked as incomplete: %s", job->err.text);
         step_poll(local, UNDO_AGAIN_MS, undo);
         return;
     }
@@ -160,7 +161,7 @@ static void keep_lost(struct local *local)
 
 static void connect_to_source(struct local *local)
 {
-    step_tell(local, "it waits for a checkpoint of the primary, to be rewound");
+    step_tell(local, "it is waiting for a checkpoint on the primary before the rewind");
     local->step_ms = clock_boot_ms(); /* The steps before may have read much WAL. */
     step_connect_there(local, action_rewind_user(local), step_next);
 }
@@ -174,7 +175,8 @@ static void after_checkpoint(struct local *local, const struct sql_result *resul
         ask_source(local);
         return;
     }
-    log_warning("the source refused a checkpoint, waiting for its own: %s", result->text);
+    log_warning(
+        "the source refused CHECKPOINT; waiting for its next regular one: %s", result->text);
     step_poll(local, CHECKPOINT_POLL_MS, ask_source);
 }
 
@@ -205,7 +207,7 @@ static bool is_on_later_timeline(const struct local *local, const struct sql_res
 static void on_source(struct local *local, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
-        local_fail(local, "could not ask the source: %s", result->text);
+        local_fail(local, "could not query the source: %s", result->text);
         return;
     }
     if (!controldata_is_identifier(sql_cell(result, 0, 1), local->facts.system_identifier)) {
@@ -218,7 +220,7 @@ static void on_source(struct local *local, const struct sql_result *result)
         local_fail(local, "the source was promoted again since this rewind was planned");
     } else if (!local->control.data_checksums && text_equal(sql_cell(result, 0, 4), "on")) {
         /* It would take over that they are on, and not find them in the pages that it keeps. */
-        refuse(local, "pg_rewind", "data checksums are off here, and on at the primary");
+        refuse(local, "pg_rewind", "data checksums are disabled here, but enabled on the primary");
     } else if (has_had_checkpoint(result)) {
         local->remote_timeline = (uint32_t)strtoul(sql_cell(result, 0, 2), NULL, 10);
         step_next(local);
@@ -276,7 +278,7 @@ static void after_compare(struct local *local, struct job *job)
     struct compare_args *args = job_args(job, sizeof *args);
 
     if (args->is_refused) {
-        refuse(local, "pg_rewind", "it cannot tell apart two timelines with one number");
+        refuse(local, "pg_rewind", "it cannot distinguish two timelines with the same number");
     } else {
         step_next(local);
     }
@@ -308,7 +310,7 @@ static void compare_timelines(struct local *local)
     char query[160];
 
     if (own_timeline(local) == source_timeline) {
-        refuse(local, "pg_rewind", "it finds no difference between files of one timeline");
+        refuse(local, "pg_rewind", "it cannot detect differences within the same timeline");
     } else if (own_timeline(local) == 1 || source_timeline == 1) {
         step_next(local);
     } else {
@@ -347,8 +349,8 @@ static void after_control(struct local *local, const struct run_result *result)
     if (!run_succeeded(result) || controldata_warns(result->errors) ||
         controldata_parse(result->output, &control, &err) != STATUS_OK) {
         local_fail(
-            local, "pg_controldata gave no usable answer after the crash recovery that precedes "
-                   "pg_rewind; the daemon tries again");
+            local, "pg_controldata returned no usable output after the crash recovery that "
+                   "precedes pg_rewind; the daemon will retry");
     } else if (control.timeline < local->rewind->timeline) {
         job_submit_action(job_new(local, work_spoil, after_spoil));
     } else {
@@ -571,7 +573,7 @@ static bool is_forbidden(const char *option)
 
     for (size_t i = 0; i < ARRAY_SIZE(forbidden); i++) {
         if (text_equal(option, forbidden[i])) {
-            log_warning("option \"%s\" of rewind is left out, because the daemon sets it", option);
+            log_warning("option \"%s\" of rewind is ignored, because the daemon sets it", option);
             return true;
         }
     }
@@ -760,7 +762,7 @@ void action_rewind(struct local *local)
         return;
     }
     if (!local->control.data_checksums && !local->control.wal_log_hints) {
-        refuse(local, "pg_rewind", "it needs data checksums or wal_log_hints");
+        refuse(local, "pg_rewind", "it requires data checksums or wal_log_hints");
         return;
     }
     if (check_holds_up(local, action_rewind)) {

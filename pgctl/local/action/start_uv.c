@@ -80,10 +80,10 @@ void local_dismiss_guard(struct local *local)
     path_print(path, sizeof path, "%s/postmaster.pid", local->files.data_dir);
     if (local->is_free && local->conf->vip != NULL && local->status.phase != GUARD_PHASE_IDLE &&
         !file_exists(path) && guard_client_address(&local->guard, &none) == 0) {
-        log_warning("the guard could not be told to remove the floating address");
+        log_warning("could not ask the guard to remove the VIP");
     }
     if (guard_client_is_up(&local->guard) && guard_client_shutdown(&local->guard) == 0) {
-        log_warning("the guard could not be told to end");
+        log_warning("could not ask the guard to exit");
     }
 }
 
@@ -123,7 +123,8 @@ static bool renew_guard(struct local *local, local_step *next)
     if (!watch_is_gone(local) || !is_outdated(local)) {
         return false;
     }
-    log_info("the guard is replaced by that of the installed version and the present service");
+    log_info(
+        "replacing the guard, so that it matches the installed version and the current service");
     local->awaits.renewed = next;
     local->awaits.renew_ms = clock_boot_ms();
     local_dismiss_guard(local);
@@ -173,9 +174,8 @@ static void wait_until_up(struct local *local)
     }
     if (local->status.adopted) {
         local_fail(
-            local,
-            "PostgreSQL ended while it was starting, and somebody else started it again; the "
-            "daemon has taken that server over. Do not start it with pg_ctl or another service");
+            local, "PostgreSQL exited during startup, and was then started externally; the daemon "
+                   "took over that server. Do not start it with pg_ctl or another service");
         return;
     }
     if (facts->run == PG_RUN_UP && facts->sql_ok) {
@@ -183,8 +183,8 @@ static void wait_until_up(struct local *local)
             local_ok(local);
         } else if (facts->in_recovery) {
             local_fail(
-                local, "PostgreSQL was started as the primary, but has come up as a read-only "
-                       "standby, so the daemon gives up this start: see PostgreSQL's log");
+                local, "PostgreSQL was started as the primary, but came up as a read-only standby, "
+                       "so the daemon abandons this start: see PostgreSQL's log");
         } else {
             action_write_marker(local);
         }
@@ -192,7 +192,7 @@ static void wait_until_up(struct local *local)
     }
     if (!is_writable_start(local) && has_waited_enough(local)) {
         local_finish(
-            local, PG_RESULT_OK, (struct pg_position){0}, "accepts no connections yet: %s",
+            local, PG_RESULT_OK, (struct pg_position){0}, "is not accepting connections yet: %s",
             facts->progress);
         return;
     }
@@ -356,11 +356,12 @@ static void ask_guard(struct local *local, struct job *job)
     uint32_t request;
 
     if (args->pid != 0) {
-        log_warning("somebody else had started PostgreSQL here, pid=%ld", (long)args->pid);
+        log_warning("PostgreSQL had been started externally, pid=%ld", (long)args->pid);
     }
     if (args->set_aside != 0) {
         log_info(
-            "%" PRIu32 " WAL segments have nothing of their timeline; they are now named .partial",
+            "%" PRIu32
+            " WAL segments contain no WAL of their own timeline; they were renamed to .partial",
             args->set_aside);
     }
     if (job->status != STATUS_OK) {

@@ -163,7 +163,7 @@ static void end_if_behind(void *context, pid_t pid, const char *title)
     uint64_t lsn = 0;
 
     if (parse_sender(title, &lsn) && lsn < local->facts.position.lsn) {
-        log_warning("a WAL sender hangs; ending it, pid=%ld: %s", (long)pid, title);
+        log_warning("a WAL sender is hung; terminating it, pid=%ld: %s", (long)pid, title);
         (void)proc_signal(pid, SIGTERM);
     }
 }
@@ -226,23 +226,23 @@ static bool wants_pressing(struct local *local)
     if (stop->mode == GUARD_STOP_FAST && is_stuck(local)) {
         act_log(
             "stop",
-            "PostgreSQL is shut down, but it hangs while it sends or archives WAL; ending it");
+            "PostgreSQL has shut down, but hangs while sending or archiving WAL; terminating it");
         stop->mode = GUARD_STOP_IMMEDIATE;
     } else if (stop->mode == GUARD_STOP_FAST && is_frozen_standby(local)) {
         act_log(
-            "stop", "the postmaster cannot shut down, because somebody has frozen it (SIGSTOP); "
-                    "killing it");
+            "stop",
+            "the postmaster cannot shut down, because it was suspended with SIGSTOP; killing it");
         stop->mode = GUARD_STOP_KILL;
     } else if (stop->mode == GUARD_STOP_FAST && waits_for_session(local)) {
         act_log(
             "stop",
-            "a session does not end, so the fast shutdown becomes an immediate one: pid=%ld",
+            "a session does not exit, so the fast shutdown becomes an immediate one: pid=%ld",
             (long)local->held->told.pid);
         stop->mode = GUARD_STOP_IMMEDIATE;
     } else if (
         stop->mode == GUARD_STOP_IMMEDIATE &&
         time_since(clock_boot_ms(), stop->pressed_ms) >= STUCK_MS) {
-        act_log("stop", "PostgreSQL does not end; killing it");
+        act_log("stop", "PostgreSQL does not exit; killing it");
         stop->mode = GUARD_STOP_KILL;
     } else {
         return false;
@@ -341,9 +341,8 @@ static void end_without_guard(struct local *local)
         return;
     }
     act_log(
-        "stop",
-        "pgbaton-guard, the parent process of PostgreSQL, has not finished at once, so the daemon "
-        "also ends PostgreSQL itself");
+        "stop", "pgbaton-guard, the parent process of PostgreSQL, did not finish immediately, so "
+                "the daemon also stops PostgreSQL directly");
     (void)proc_signal((pid_t)local->status.server_pid, SIGQUIT);
     step_poll(local, LOCAL_POLL_MS, kill_without_guard);
 }
@@ -433,7 +432,7 @@ static void run_script(struct local *local)
         return;
     }
     step_tell_preparing(local, "%s", "");
-    log_info("before_stop runs, and PostgreSQL is stopped when it has ended");
+    log_info("running before_stop; PostgreSQL will be stopped when it finishes");
     local_script_spec(local, &spec);
     run_spec_shell(&spec, local->pg.before_stop);
     step_run(local, &spec, after_script);
@@ -485,7 +484,7 @@ static void refuse_restart(struct local *local, const char *why)
 static void make_checkpoint(struct local *local, local_step *next)
 {
     checkpoint_cancel(local); /* That of a promotion knows nothing of what was written since. */
-    step_tell_preparing(local, "the primary makes checkpoint %" PRIu32, ++local->attempt);
+    step_tell_preparing(local, "the primary is running checkpoint %" PRIu32, ++local->attempt);
     local->why_not[0] = '\0';
     local->has_checkpointed = false;
     local->awaits.checkpointed = next;
@@ -814,8 +813,8 @@ static void on_programs(struct local *local, const struct run_result *result)
         return;
     }
     run_explain(result, why, sizeof why);
-    log_warning("pg_controldata does not run: %s", why);
-    local_fail(local, "pg_controldata does not run on the primary: repair it, or stop its daemon");
+    log_warning("could not run pg_controldata: %s", why);
+    local_fail(local, "pg_controldata fails on the primary: fix it, or stop the daemon there");
 }
 
 /* Without pg_controldata nobody would learn where the WAL ends, and so nobody would take over. */
@@ -834,12 +833,13 @@ static void try_programs(struct local *local)
 void action_prepare_stop(struct local *local)
 {
     if (local->action.hurries) {
-        log_info("the daemon was told again to stop, so it prepares nothing more");
+        log_info(
+            "the daemon received a second stop request, so it skips the remaining preparation");
         run_script(local);
         return;
     }
     if (!local->facts.in_recovery) {
-        step_tell_preparing(local, "%s", "the primary looks whether it may stop");
+        step_tell_preparing(local, "%s", "the primary is checking whether it can stop");
     }
     if (local->action.restarts) {
         check_again(local);

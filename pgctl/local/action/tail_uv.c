@@ -93,7 +93,7 @@ static void after_read(struct local *local, struct job *job)
     const uint32_t wal_bytes = job->status == STATUS_OK ? args->piece.size_bytes : 0;
 
     if (job->status != STATUS_OK) {
-        log_warning("a standby does not get the last WAL: %s", job->err.text);
+        log_warning("could not send the last WAL to a standby: %s", job->err.text);
     }
     if (!local->closing) {
         local->events->send(local->owner, args->peer, args->message, TAIL_HEADER_BYTES + wal_bytes);
@@ -188,7 +188,7 @@ static void take(struct local *local, const struct tail_message *message)
 
     local->tail->waits = false;
     if (message->size_bytes != tail_piece_bytes(message, local->control.segment_bytes)) {
-        local_fail(local, "\"%s\" does not give its last WAL", local->action.upstream.name);
+        local_fail(local, "\"%s\" did not send its last WAL", local->action.upstream.name);
         return;
     }
     job = new_piece_job(local, message, work_write, after_write);
@@ -219,17 +219,17 @@ static const char *why_give_up(struct local *local)
     struct tail *tail = local->tail;
 
     if (!watch_is_up(local)) {
-        return "PostgreSQL of this node does not answer any more";
+        return "PostgreSQL on this node stopped responding";
     }
     if (tail->waits) {
-        return still_ms >= ANSWER_MS ? "no answer has come" : NULL;
+        return still_ms >= ANSWER_MS ? "there was no response" : NULL;
     }
     if (tail->looked_ms != local->query_ms) {
         tail->looked_ms = local->query_ms;
         tail->idle_looks += proc_is_asleep(children_find(local, "startup", NULL));
     }
     return still_ms >= (tail->idle_looks >= IDLE_LOOKS ? IDLE_MS : STANDSTILL_MS)
-               ? "replay does not go on"
+               ? "replay is not advancing"
                : NULL;
 }
 

@@ -84,7 +84,7 @@ static void send_answer(struct local *local, struct job *job)
     const uint32_t wal_bytes = job->status == STATUS_OK ? args->piece.size_bytes : 0;
 
     if (job->status != STATUS_OK) {
-        log_info("another node gets no WAL for its comparison: %s", job->err.text);
+        log_info("could not send WAL to another node for comparison: %s", job->err.text);
     }
     if (!local->closing) {
         local->events->send(local->owner, args->peer, job->memory, TAIL_HEADER_BYTES + wal_bytes);
@@ -110,7 +110,7 @@ static void fail_for_kept_files(struct local *local, struct job *job)
     (void)job;
     pg_lsn_print(local->compare->end_lsn, end);
     local_fail(
-        local, "\"%s\" has other WAL before %s, so this node keeps its files",
+        local, "\"%s\" has different WAL before %s, so this node keeps its files",
         local->action.upstream.name, end);
 }
 
@@ -130,12 +130,14 @@ static void conclude(struct local *local)
         }
         local_finish(
             local, PG_RESULT_DIVERGED, local->action.end,
-            "\"%s\" has other WAL before %s, as when a primary has returned to a snapshot", name,
-            end);
+            "\"%s\" has different WAL before %s, as happens when a primary is reverted to a "
+            "snapshot",
+            name, end);
     } else if (compare->next != NULL) {
         if (compare->guards_files && !has_compared) {
             log_warning(
-                "\"%s\" has sent no WAL before %s, so this node goes on unchecked", name, end);
+                "\"%s\" sent no WAL before %s, so this node continues without the check", name,
+                end);
         }
         compare->next(local);
     } else if (has_compared) {
@@ -144,8 +146,8 @@ static void conclude(struct local *local)
     } else {
         local_finish(
             local, PG_RESULT_REFUSED, local->action.end,
-            "the WAL before %s is gone, or \"%s\" does not answer, so this node goes on "
-            "unchecked; run `pgbatonctl reinit` if it has returned to a snapshot",
+            "the WAL before %s is gone, or \"%s\" is not responding, so this node continues "
+            "without the check; run `pgbatonctl reinit` if it was reverted to a snapshot",
             end, name);
     }
 }
@@ -163,7 +165,7 @@ static void await_answer(struct local *local)
     }
     compare->awaited_id = 0;
     if (!compare->guards_files) {
-        local_fail(local, "\"%s\" sends no WAL for a comparison", name);
+        local_fail(local, "\"%s\" did not send WAL for comparison", name);
     } else if (compare->repeats++ < REPEATS_MAX) {
         job_submit_action(new_peek(local, &compare->question, 0, ask));
     } else {
@@ -282,7 +284,7 @@ static void after_find_timeline(struct local *local, struct job *job)
     const struct pg_position *fork = job_args(job, sizeof *fork);
 
     if (job->status != STATUS_OK) {
-        log_warning("this node compares no WAL with the primary: %s", job->err.text);
+        log_warning("could not compare this node's WAL with the primary's: %s", job->err.text);
     }
     if (fork->timeline == local->facts.wal_end.timeline) {
         local->compare->next(local);

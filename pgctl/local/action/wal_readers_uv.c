@@ -104,7 +104,8 @@ static void end_reader(void *context, pid_t pid, const char *title)
 
     if (is_of_reader(stop, pid, title) && proc_signal(pid, SIGTERM) && !stop->has_ended_readers) {
         log_warning(
-            "a reader that is not a member holds up the stop; ending its WAL sender, pid=%ld: %s",
+            "a replication client that is not a member is delaying the stop; terminating its WAL "
+            "sender, pid=%ld: %s",
             (long)pid, title);
     }
 }

@@ -99,7 +99,8 @@ static enum status find_waiting_file(struct job *job, struct work_args *args, st
 
     if (status == STATUS_OK && name[0] != '\0' &&
         !wal_file_parse(name, args->shape, &file->timeline, &file->lsn)) {
-        return ERR(err, INVALID, "pg_wal/archive_status/%s.ready is the mark of no WAL file", name);
+        return ERR(
+            err, INVALID, "pg_wal/archive_status/%s.ready does not refer to a WAL file", name);
     }
     return status;
 }

@@ -177,7 +177,7 @@ static bool find_target(struct archive_work *work, struct conf_backup *conf)
 {
     *conf = repos_conf(&work->local->dynamic.backup, work->task.repository);
     if (work->is_killed || conf->stanza == NULL) {
-        archive_fail_work(work, work->is_killed ? "the call was canceled" : "backups are off");
+        archive_fail_work(work, work->is_killed ? "the call was canceled" : "backups are disabled");
         return false;
     }
     return true;

@@ -173,7 +173,7 @@ static void after_stopped_slots(struct local *local, struct job *job)
 
     if (job->status != STATUS_OK || !local->control_known) {
         archive_fail_work(
-            work, job->status != STATUS_OK ? job->err.text : "the control file is not known");
+            work, job->status != STATUS_OK ? job->err.text : "the control file has not been read");
         return;
     }
     room_look_begin(&look, local->control.segment_bytes, local->control.redo_lsn, 0);

@@ -218,7 +218,7 @@ static void let_action_wait(struct local *local, uint64_t wake_ms)
 {
     if (local->facts.preparing[0] != '\0' &&
         archive_waits(&local->archiving->core, local->action.id) == ARCHIVE_WAITS_FOR_CALL) {
-        step_tell_preparing(local, "%s", "the archiver ends its current file");
+        step_tell_preparing(local, "%s", "the archiver is finishing its current file");
     }
     step_poll(local, time_since(wake_ms, clock_boot_ms()), archive_on_tick);
 }

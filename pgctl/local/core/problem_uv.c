@@ -12,16 +12,16 @@ static const struct {
     const char *at_its_end; /* NULL: nothing. */
 } topics[TOPIC_OTHER] = {
     [TOPIC_FILES] = {.is_logged = true},
-    [TOPIC_ROOM] = {.is_logged = true, .at_its_end = "the disk has room again"},
-    [TOPIC_LOGIN] = {.is_logged = true, .at_its_end = "log-ins succeed again"},
+    [TOPIC_ROOM] = {.is_logged = true, .at_its_end = "the disk has free space again"},
+    [TOPIC_LOGIN] = {.is_logged = true, .at_its_end = "logins succeed again"},
     [TOPIC_ADDRESS] = {.is_logged = true, .is_error = true},
     [TOPIC_ARCHIVE] =
-        {.is_logged = true, .at_its_end = "nothing waits in vain for the archive any more"},
+        {.is_logged = true, .at_its_end = "WAL archiving is no longer stuck"},
     [TOPIC_OVERFLOW] = {.is_logged = true},
     [TOPIC_BACKUP] = {.is_logged = true},
     [TOPIC_BACKUP_WAL] = {.is_logged = true},
     [TOPIC_SNAPSHOT] = {.is_logged = true},
-    [TOPIC_SLOTS] = {.is_logged = true, .at_its_end = "the logical slots are in order again"},
+    [TOPIC_SLOTS] = {.is_logged = true, .at_its_end = "the logical slots are healthy again"},
     [TOPIC_LOCALE] = {.is_logged = true},
     [TOPIC_PROGRAMS] = {.is_logged = true},
 };

@@ -209,7 +209,7 @@ void step_disconnect(struct local *local)
 void step_guard(struct local *local, uint32_t request, guard_next *next)
 {
     if (request == 0) {
-        local_fail(local, "the guard does not answer");
+        local_fail(local, "the guard is not responding");
         return;
     }
     local->awaits.guard_request = request;

@@ -150,7 +150,7 @@ static void after_record(struct local *local, struct job *job)
     if (job->status == STATUS_OK) {
         publish_end(local, wal_record_next(args->record_at.lsn, args->record_bytes, args->shape));
     } else if (!scan_again(local)) {
-        log_warning("the end of WAL could not be found: %s", job->err.text);
+        log_warning("could not find the end of WAL: %s", job->err.text);
         finish(local);
     }
 }
@@ -350,7 +350,7 @@ static void after_look_at_archive(struct local *local, struct job *job)
     struct look_at_archive_args *args = job_args(job, sizeof *args);
 
     if (job->status != STATUS_OK) {
-        log_warning("it is not known whether WAL waits for the archive: %s", job->err.text);
+        log_warning("could not check whether WAL is waiting to be archived: %s", job->err.text);
     }
     local->facts.wal_waits = args->is_missing;
     find_end(local);
@@ -446,8 +446,8 @@ static void on_version(void *owner, const struct run_result *result)
     if (major != 0 && local->data_version != 0 && major != local->data_version) {
         text_print(
             why, sizeof why,
-            "the data are of PostgreSQL %u, and the programs of %u; set postgresql.bin_dir to "
-            "those of %u",
+            "the data directory is from PostgreSQL %u, but the binaries are version %u; set "
+            "postgresql.bin_dir to the binaries of version %u",
             local->data_version, major, local->data_version);
     }
     (void)problem_set(local, FINDING_CONTROL_FILE_UNREADABLE, why);
@@ -495,7 +495,8 @@ static void on_control(void *owner, const struct run_result *result)
         if ((watch_is_gone(local) || mute_wants_end(local)) && !local->closing) {
             watch_note_epoch(local, measure->control.min_recovery);
             if (was_made_writable(local)) {
-                watch_mark_forked(local, "somebody started it as a primary while it was a replica");
+                watch_mark_forked(
+                    local, "it was started externally as a primary while it was a replica");
             }
             high_water_judge_promotion(local, read_slots);
         } else {

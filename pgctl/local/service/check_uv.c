@@ -348,7 +348,7 @@ static void tell_tls_file(struct check *check, const char *complaint)
     }
     text_print(reason, sizeof reason, WORDS_TLS_FILES ": %s", why);
     findings_add(&check->refusals, FINDING_TLS_FILES_REFUSED, why);
-    add_reason(check, reason, "a server that runs keeps the old ones, but it " WORDS_NO_START);
+    add_reason(check, reason, "a running server keeps the old ones, but it " WORDS_NO_START);
 }
 
 /* Leaves out what the complaint is about. False if this was done before, or it is not known. */
@@ -370,7 +370,7 @@ static bool take_complaint(struct check *check, const struct trial_complaint *co
         *section = true;
         (void)snprintf(reason, sizeof reason, "postgresql.%s", complaint->text);
         findings_add(&check->refusals, FINDING_AUTH_LINES_REFUSED, complaint->text);
-        add_reason(check, reason, "the file stays as it is");
+        add_reason(check, reason, "the file is left unchanged");
         return is_new;
     }
     is_blamed = trial_blame(check->params, complaint->text, name);
@@ -381,7 +381,7 @@ static bool take_complaint(struct check *check, const struct trial_complaint *co
     if (!is_blamed) {
         (void)snprintf(reason, sizeof reason, "PostgreSQL would not start: %s", complaint->text);
         findings_add(&check->refusals, FINDING_SETTINGS_STOP_START, complaint->text);
-        add_reason(check, reason, "change the file or the setting that it is about");
+        add_reason(check, reason, "fix the file or the setting that the message refers to");
         return false;
     }
     (void)snprintf(
@@ -394,7 +394,8 @@ static bool take_complaint(struct check *check, const struct trial_complaint *co
         name, complaint->text);
     helps = refuse_name(found, name);
     known = check_find_name(found, name);
-    add_reason(check, reason, known != NULL && !known->is_out ? "it stays as it was" : "left out");
+    add_reason(
+        check, reason, known != NULL && !known->is_out ? "the previous value is kept" : "ignored");
     return helps;
 }
 
@@ -552,7 +553,7 @@ static void on_run_done(void *owner, const struct run_result *result)
         begin_round(check);
     } else if (result->timed_out || result->killed || result->exit_code >= 126) {
         run_explain(result, why, sizeof why);
-        log_warning("could not ask PostgreSQL about the settings: %s", why);
+        log_warning("could not check the settings with PostgreSQL: %s", why);
         check->has_given_up = true;
         if (check->restarts && !result->timed_out && !result->killed) {
             text_copy_cut(local->why_not, sizeof local->why_not, why); /* It cannot be run. */
@@ -687,7 +688,7 @@ static void run_postgres(struct local *local, struct job *job)
         return;
     }
     if (job->status != STATUS_OK) {
-        log_warning("could not ask PostgreSQL about the settings: %s", job->err.text);
+        log_warning("could not check the settings with PostgreSQL: %s", job->err.text);
         check->has_given_up = true;
         check->hash = 0;
         finish(check);

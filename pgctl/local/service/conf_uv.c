@@ -152,8 +152,8 @@ static void find_programs(struct local *local)
     if (local->pg.bin_dir != NULL) {
         if (strchr(postgres, '/') == NULL && !programs_are_in(local->pg.bin_dir, postgres)) {
             log_error(
-                "postgresql.bin_dir: there is no program \"%s\" in %s; give the directory that "
-                "has it",
+                "postgresql.bin_dir: there is no program \"%s\" in %s; specify the directory that "
+                "contains it",
                 postgres, local->pg.bin_dir);
             local->conf_files->keeps_bin_dir =
                 local->conf_files->bin_dir[0] != '\0' &&
@@ -170,8 +170,8 @@ static void find_programs(struct local *local)
             sizeof local->conf_files->bin_dir)) {
         local->conf_files->bin_dir[0] = '\0';
         log_error(
-            "postgresql.bin_dir: missing, and there is no program \"%s\" in PATH or where packages "
-            "put it; give the directory that has it",
+            "postgresql.bin_dir: missing, and there is no program \"%s\" in PATH or in the "
+            "directories that packages use; specify the directory that contains it",
             postgres);
     }
 }
@@ -753,8 +753,8 @@ static bool may_restore(const struct local *local, const struct pgparam *param)
     }
     if (!pg_reloads_restore_command(local->data_version) && param->value[0] != '\0') {
         log_warning(
-            "restore_command is left out: a replica starts without it, and PostgreSQL %u reads it "
-            "only at a start; it works with version 14 or later",
+            "restore_command is ignored: a replica starts without it, and PostgreSQL %u reads it "
+            "only at startup; it works with version 14 or later",
             (unsigned)local->data_version);
         return false;
     }
@@ -1063,8 +1063,8 @@ static void after_keep_passfile(struct local *local, struct job *job)
         log_error("%s", job->err.text);
     } else if (args->is_missing && !is_first_look) {
         log_warning(
-            "the password file \"%s\" was missing and is written again; a directory that is "
-            "cleaned up regularly is no place for postgresql.pgpass",
+            "the password file \"%s\" was missing and was recreated; do not put postgresql.pgpass "
+            "in a directory that is cleaned up regularly",
             job->files.passfile_path);
     }
 }

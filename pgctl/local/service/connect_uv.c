@@ -224,7 +224,8 @@ static bool switch_way(
         return false;
     }
     if (failure == SQL_FAILURE_TIMEOUT) {
-        watch_note_trouble(local, "PostgreSQL does not answer by TCP, so its socket is tried", why);
+        watch_note_trouble(
+            local, "PostgreSQL is not responding over TCP; trying its Unix socket", why);
     }
     if (sql_is_by_socket(sql)) {
         local->start.by_tcp = true;
@@ -361,8 +362,8 @@ void watch_note_trouble(struct local *local, const char *what, const char *why)
 void watch_note_failure(struct local *local, enum sql_failure failure)
 {
     if (may_be_locked(local, failure) && !local->up.is_locked) {
-        log_warning("PostgreSQL does not answer, perhaps because the old primary had locked the "
-                    "catalogue; the daemon goes on without a session");
+        log_warning("PostgreSQL is not responding, perhaps because the old primary had locked the "
+                    "catalog; the daemon continues without a session");
         local->up.is_locked = true;
         watch_soon(local);
     }
@@ -422,14 +423,14 @@ static void on_work_failed(void *owner, enum sql_failure failure, const struct e
         char advice[LOGIN_ADVICE_SIZE];
 
         local_fail(
-            local, "pg_rewind may not log in: %s; %s", watch_words_of_server(err->text),
+            local, "pg_rewind cannot log in: %s; %s", watch_words_of_server(err->text),
             login_advise(&local->pg, action_rewind_user(local), err->text, advice));
     } else if (
         waits && local->action.kind == PG_ACTION_REWIND &&
         (failure == SQL_FAILURE_AUTH || failure == SQL_FAILURE_DATABASE)) {
         /* The source has answered, and every later try gets the same answer. */
         local_finish(
-            local, PG_RESULT_REFUSED, (struct pg_position){0}, "pg_rewind may not log in: %s",
+            local, PG_RESULT_REFUSED, (struct pg_position){0}, "pg_rewind cannot log in: %s",
             watch_words_of_server(err->text));
     } else if (waits) {
         /* There is little room, and the end of the words says what helps: "no encryption". */

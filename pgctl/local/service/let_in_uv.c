@@ -50,7 +50,7 @@ static void after_let_in(struct local *local, struct job *job)
     }
     act_log(
         "settings",
-        "pg_hba.conf got a first line that lets the daemon in through the socket; correct "
+        "added a first line to pg_hba.conf that lets the daemon connect through the socket; fix "
         "postgresql.pg_hba or postgresql.authentication.superuser, and delete the line");
     local_signal_reload(local);
     watch_soon(local);

@@ -62,10 +62,12 @@ void record_adopt_directory(struct local *local, const struct files_look *look)
 
     if (look->has_record) {
         log_warning(RECORD_FILE_NAME
-                    " is damaged, so nobody knows whose WAL this data directory has; a "
+                    " is damaged, so the origin of the WAL in this data directory is unknown; a "
                     "replica may have to be rebuilt with `pgbatonctl reinit`");
     }
-    log_info("data directory gets a record, as %016llx", (unsigned long long)record.data_dir_id);
+    log_info(
+        "registering the data directory with the id %016llx",
+        (unsigned long long)record.data_dir_id);
     write_record(local, &record);
 }
 
@@ -97,13 +99,13 @@ void watch_mark_forked(struct local *local, const char *why)
 
 static void tell_wal_loss(struct local *local, struct job *job)
 {
-    static const char *const text = "the primary has lost WAL, as after pg_resetwal or a return to "
-                                    "an old copy, so it may lack commits";
+    static const char *const text = "the primary has lost WAL, for example through pg_resetwal or "
+                                    "a revert to an old copy, so it may be missing commits";
 
     if (job->status != STATUS_OK) {
         log_warning("could not record that the primary has lost WAL: %s", job->err.text);
     } else if (job->record.wal_loss.is_kept) {
-        log_error("%s; this replica keeps its data, and does not follow it", text);
+        log_error("%s; this replica keeps its data, and does not follow the primary", text);
     } else {
         log_error("%s; `list` shows how to continue", text);
         act_record(ACT_WAL, "%s", text);
@@ -163,7 +165,7 @@ void watch_renew_id(struct local *local, job_next *next)
     job->record = local->record;
     job->record.data_dir_id = clock_random_u64();
     log_info(
-        "the data directory is a backup, which may lack commits; it gets the new id %016llx",
+        "the data directory is a backup, which may be missing commits; its new id is %016llx",
         (unsigned long long)job->record.data_dir_id);
     record_begin(job);
     job_submit_action(job);

@@ -258,17 +258,17 @@ static void spare(
     if (local->sessions->spared != session->pid) {
         local->sessions->spared = session->pid;
         log_warning(
-            "a session holds up %s, and is not ended, because %s: pid=%ld, %s", obstacle->what, why,
-            (long)session->pid, session->client);
+            "a session is blocking %s, but is not terminated, because %s: pid=%ld, %s",
+            obstacle->what, why, (long)session->pid, session->client);
     }
     text_print(role, sizeof role, "%.*s", (int)strcspn(session->client, " "), session->client);
     (void)problem_set(
         local, FINDING_SESSION_BLOCKS, finding_number((uint64_t)session->pid), role,
-        session->activity[0] != '\0' ? session->activity : "at work", obstacle->what);
+        session->activity[0] != '\0' ? session->activity : "active", obstacle->what);
     sessions_tell_again(local);
 }
 
-#define OF_SUPERUSER "it may be the work of a superuser"
+#define OF_SUPERUSER "it may belong to a superuser"
 
 /* --- The signals. --- */
 
@@ -287,7 +287,8 @@ static void keep_out_begin(struct local *local)
     if (local->facts.in_recovery) {
         *local->keep_out = (struct keep_out){.start_id = local->facts.start_id};
         local->facts.keeps_clients_out = true;
-        log_warning("clients cannot log in here until this standby is promoted or follows again");
+        log_warning(
+            "clients cannot log in here until this standby is promoted or follows a primary again");
     }
 }
 
@@ -297,14 +298,16 @@ static void kill_deaf(
     struct proc_session work;
 
     if (!obstacle->holds_change && find_superusers_work(local, &work)) {
-        spare(local, deaf, obstacle, "only SIGKILL would, which ends the work of a superuser too");
+        spare(
+            local, deaf, obstacle,
+            "only SIGKILL would work, and that would also abort a superuser's work");
         return;
     }
     log_error(
-        "a session does not end, so it is killed, and PostgreSQL ends with it: pid=%ld",
+        "a session does not exit; killing it, which also terminates PostgreSQL: pid=%ld",
         (long)deaf->pid);
     act_record(
-        "session", "pgbaton killed a session that held up the cluster and ignored SIGTERM, which "
+        "session", "pgbaton killed a session that blocked the cluster and ignored SIGTERM, which "
                    "made PostgreSQL crash and restart");
     keep_out_begin(local);
     (void)proc_signal(deaf->pid, SIGKILL); /* It may have ended just now. */
@@ -317,16 +320,17 @@ static void signal_all(
 
     if (obstacle->only_cancel || local->sessions->ended != first) {
         log_warning(
-            "%s are %s, because they hold up %s%s: %u, pid=%ld, %s",
+            "%s are %s, because they block %s%s: count=%u, pid=%ld, %s",
             obstacle->who != NULL ? obstacle->who : "sessions",
-            obstacle->only_cancel ? "told to cancel their statements" : "ended", obstacle->what,
-            obstacle->holds_change ? ", and a change of primary waits" : "", some.count,
-            (long)first, some.items[0].client);
+            obstacle->only_cancel ? "told to cancel their statements" : "terminated",
+            obstacle->what, obstacle->holds_change ? ", and a change of primary is waiting" : "",
+            some.count, (long)first, some.items[0].client);
         act_record(
-            "session", "%s were %s, because they held up %s: %u, the first of role %.*s",
+            "session", "%s were %s, because they blocked %s: %u in total, the first of role %.*s",
             obstacle->who != NULL ? obstacle->who : "sessions",
-            obstacle->only_cancel ? "told to cancel their statements" : "ended", obstacle->what,
-            some.count, (int)strcspn(some.items[0].client, " "), some.items[0].client);
+            obstacle->only_cancel ? "told to cancel their statements" : "terminated",
+            obstacle->what, some.count, (int)strcspn(some.items[0].client, " "),
+            some.items[0].client);
     }
     local->sessions->ended = obstacle->only_cancel ? 0 : first;
     children_signal(local, some, obstacle->only_cancel ? SIGINT : SIGTERM, obstacle->holds_change);

@@ -124,7 +124,7 @@ static void refuse(struct local *local, const struct compared_slot *slot, const 
     local->logical->has_looked = false;
     local->logical->ended_ms = 0;
     local_fail(
-        local, "\"%s\" has %s of the logical slot \"%s\": ask again later, or ask for a failover",
+        local, "\"%s\" has %s of the logical slot \"%s\": retry later, or request a failover",
         local->action.successor.name, what, slot->name);
 }
 
@@ -167,7 +167,7 @@ static void on_copies(struct local *local, const struct sql_result *result)
     }
     if (result->failure != SQL_FAILURE_NONE) {
         local_fail(
-            local, "\"%s\" does not tell its logical slots: %s", local->action.successor.name,
+            local, "could not read the logical slots of \"%s\": %s", local->action.successor.name,
             watch_words_of_server(result->text));
         return;
     }
@@ -202,8 +202,8 @@ static void ask_successor(struct local *local)
 static void go_on_uncompared(struct local *local)
 {
     log_warning(
-        "the logical slots are not compared with the copies of \"%s\", so a slot of the last "
-        "seconds may be lost",
+        "the logical slots are not compared with their copies on \"%s\", so a slot created in the "
+        "last few seconds may be lost",
         local->action.successor.name);
     go_on(local);
 }
@@ -300,8 +300,7 @@ static void on_slots(struct local *local, const struct sql_result *result)
     }
     ask_for_round(local);
     step_tell_preparing(
-        local, "\"%s\" brings its copies of logical slots up to date",
-        local->action.successor.name);
+        local, "\"%s\" is updating its copies of logical slots", local->action.successor.name);
     step_try_there(local, action_rewind_user(local), ask_successor, go_on_uncompared);
 }
 

@@ -194,7 +194,7 @@ void logical_explain_found(
         slot->here.is_synced && !slot->here.is_temporary && !local->logical->postgres_copies) {
         findings_add(
             found, FINDING_SLOT_COPY_STANDS, slot->name,
-            "turn sync_replication_slots on, or run reinit");
+            "enable sync_replication_slots, or run reinit");
     } else if (slot->orphan_ms != 0 && !slot->is_let_go && !slot->here.is_synced) {
         findings_add(found, FINDING_SLOT_ONLY_ON_REPLICA, slot->name);
     }

@@ -148,7 +148,8 @@ static void log_change(const struct logical_slot *slot, enum slot_care care)
         log_warning("the logical slot \"%s\" is not copied, because %s", slot->name, why);
     } else if (slot_care_is_copied(care) && !slot_care_is_copied(slot->here.care)) {
         log_info(
-            "the logical slot \"%s\" is now copied, for which each replica restarts once",
+            "the logical slot \"%s\" is now copied to the replicas, which requires one restart of "
+            "each",
             slot->name);
     }
 }

@@ -46,8 +46,8 @@ struct slot_copy *logical_take_copies(struct local *local, uint32_t *count)
             (*count)++;
         } else if (logical_site_removes(local, slot)) {
             log_info(
-                "the copy of the logical slot \"%s\" is removed, because PostgreSQL no longer "
-                "moves it",
+                "removing the copy of the logical slot \"%s\", because PostgreSQL no longer "
+                "advances it",
                 slot->name);
             text_copy_cut(copies[(*count)++].name, sizeof copies->name, slot->name);
             slot->is_let_go = false;
@@ -248,7 +248,7 @@ static void on_found(struct local *local, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         /* The promotion goes on. The first round of the primary blocks the copies that are not
          * ready, but it takes a missing slot for a new one. */
-        log_error("could not look after the logical slots: %s", result->text);
+        log_error("could not maintain the logical slots: %s", result->text);
         logical->at = logical->count;
         settle_next(local);
         return;
@@ -262,16 +262,15 @@ static void on_found(struct local *local, const struct sql_result *result)
 
             pg_lsn_print(replayed_lsn(local), end);
             log_error(
-                "the logical slot \"%s\" is blocked: the WAL of the other site ends here at %s, "
-                "and a "
-                "subscriber that has read further would leave out the next commits; see \"A "
+                "the logical slot \"%s\" is blocked: the WAL from the other site ends at %s here, "
+                "and a subscriber that has read further would skip the next commits; see \"A "
                 "logical slot is lost\"",
                 slot->name, end);
         } else if (slot->must_block) {
             log_error(
-                "there is no ready copy of the logical slot \"%s\" here, or this server lacks too "
-                "much WAL; if a subscriber has used the slot, it lacks changes, so a physical slot "
-                "blocks the name",
+                "there is no ready copy of the logical slot \"%s\" here, or this server is missing "
+                "too much WAL; a subscriber that used the slot is missing changes, so a physical "
+                "slot blocks the name",
                 slot->name);
         }
     }
@@ -336,7 +335,7 @@ static void on_here(struct local *local, const struct sql_result *result)
     if (result->failure == SQL_FAILURE_NONE) {
         logical_take_here(local, result);
     } else {
-        log_error("could not look for logical slots: %s", result->text);
+        log_error("could not list the logical slots: %s", result->text);
     }
     look_at_marks(local);
 }

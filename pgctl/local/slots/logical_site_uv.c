@@ -69,8 +69,8 @@ static bool judge(struct local *local, struct logical_slot *slot)
         let_go(local, slot);
     } else if (!slot->is_let_go && is_overdue(local, slot)) {
         log_warning(
-            "the logical slot \"%s\" is given up after member_slots_ttl, although %s has not "
-            "shown a slot of this name",
+            "the logical slot \"%s\" is abandoned after member_slots_ttl, although %s has not "
+            "reported a slot with this name",
             slot->name, upstream_words(local));
         let_go(local, slot);
     }

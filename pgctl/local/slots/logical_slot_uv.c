@@ -17,22 +17,22 @@
 #include "pgctl/local/slots/slots_uv.h"
 
 static const char waits_for_restart[] =
-    "it waits for a restart of this replica, which the daemon does by itself, one replica at a "
-    "time, unless the cluster is paused";
+    "it is waiting for a restart of this replica; the daemon restarts replicas automatically, one "
+    "at a time, unless the cluster is paused";
 static const char waits_for_reader[] =
-    "this replica lacks old WAL for it, until its subscriber reads on";
+    "this replica is missing the old WAL that the slot needs, until its subscriber advances";
 static const char waits_for_upstream[] = "the replica from which it streams has no copy yet";
 static const char waits_for_feedback[] =
-    "the primary does not know of it yet; look at hot_standby_feedback";
+    "the primary is not aware of it yet; check hot_standby_feedback";
 
 static const char waits_for_postgres[] =
     "PostgreSQL has not copied it; see its log, or set sync_replication_slots: off";
 
 static const char waits_for_age[] =
-    "it is copied when it is a minute old, or at once for a switchover";
+    "it is copied when it is a minute old, or immediately for a switchover";
 static const char lacks_feedback[] = "hot_standby_feedback is set to off on this replica";
 static const char name_is_taken[] =
-    "this replica has another logical slot of that name; drop that one";
+    "this replica has another logical slot with that name; drop that one";
 
 static const char lacks_room[] =
     "all replication slots are in use: raise max_replication_slots and restart";
@@ -174,8 +174,8 @@ static void on_statement(void *owner, const struct sql_result *result)
         slot->here.kind = LOGICAL_KIND_LOGICAL;
         logical_set_unmade(local, slot, false);
         log_info(
-            "logical replication slot made: %s; a subscriber of an older slot of this name lacks "
-            "changes",
+            "logical replication slot created: %s; a subscriber of an older slot with this name is "
+            "missing changes",
             slot->name);
     } else if (result->row_count == 1) {
         const char *xmin = sql_cell(result, 0, 0); /* The copy has moved. */
@@ -259,7 +259,7 @@ static const char *why_replaced(const struct local *local, const struct logical_
     if (slot->is_ordinary && logical_refuses_feedback(local)) {
         return lacks_feedback;
     }
-    return why != NULL ? why : "it has lost its WAL, or the primary has another slot now";
+    return why != NULL ? why : "it has lost its WAL, or the primary now has a different slot";
 }
 
 /* False if no statement was sent. In a pause a standby drops no slot that keeps WAL. */

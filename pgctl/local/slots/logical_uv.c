@@ -583,7 +583,7 @@ void logical_note_trouble(struct local *local, const char *why)
 
     if (!text_equal(logical->trouble, why)) {
         text_copy_cut(logical->trouble, sizeof logical->trouble, why);
-        log_warning("could not ask \"%s\" for its logical slots: %s", local->upstream.name, why);
+        log_warning("could not read the logical slots of \"%s\": %s", local->upstream.name, why);
     }
 }
 
@@ -657,7 +657,7 @@ static void on_there(void *owner, const struct sql_result *result)
             slot->there = side;
             if (state != NULL && slot->there.kind == LOGICAL_KIND_LOGICAL &&
                 !slot_state_read(state, name, &slot->copy)) {
-                log_warning("the file of the logical slot \"%s\" is not understood", name);
+                log_warning("could not parse the file of the logical slot \"%s\"", name);
             }
             /* It may have moved on between the two, and is asked for again soon. */
             if (slot->copy.restart_lsn != slot->there.restart_lsn ||

@@ -32,7 +32,7 @@ static void on_answer(void *owner, const struct sql_result *result)
         return;
     }
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1) {
-        watch_warn(local, "could not read which sessions are at work", result);
+        watch_warn(local, "could not read which sessions are active", result);
         logical_end_round(local);
         return;
     }

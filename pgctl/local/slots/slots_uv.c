@@ -339,7 +339,7 @@ static void on_step(void *owner, const struct sql_result *result)
     } else if (step->verb == SLOT_MOVE) {
         slot_plan_find(&round->scene, step->name)->has_failed = false;
     } else if (result->row_count == 1 && step->verb == SLOT_MAKE) {
-        log_info("replication slot made: %s", step->name);
+        log_info("replication slot created: %s", step->name);
     } else if (result->row_count == 1) {
         log_info("replication slot \"%s\" dropped, because %s", step->name, step->why);
         act_record("slot", "the slot \"%s\" was dropped, because %s", step->name, step->why);
@@ -566,7 +566,7 @@ static void note_room(struct local *local, uint32_t needed, uint32_t most)
 {
     if (needed > most && !local->facts.slots_full) {
         log_warning(
-            "some replication slots are missing: max_replication_slots is %u, and %u are needed",
+            "some replication slots are missing: max_replication_slots is %u, but %u are needed",
             most, needed);
     }
     local->facts.slots_full = needed > most;

@@ -300,7 +300,8 @@ static void on_directory(void *owner, const struct run_result *result)
     if (!text_ends_with(result->output, "\n") ||
         !text_copy(task->dir, sizeof task->dir, result->output)) {
         text_copy_short(
-            task->failure, sizeof task->failure, "mktemp names no usable directory; check TMPDIR");
+            task->failure, sizeof task->failure,
+            "mktemp returned no usable directory; check TMPDIR");
         finish(task);
         return;
     }

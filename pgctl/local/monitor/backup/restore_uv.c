@@ -134,7 +134,7 @@ static void end_hung_restore(struct local *local)
     } else if (
         is_done_with_archive(local) && restoring_ms(local) >= HANG_MS &&
         !files_has_left_replay(&local->files)) {
-        log_warning("restore_command hangs, so PostgreSQL is started again without it");
+        log_warning("restore_command is hung, so PostgreSQL is restarted without it");
         local->restore_hangs = true;
         (void)proc_signal(server, SIGQUIT); /* It may have ended already. */
     }

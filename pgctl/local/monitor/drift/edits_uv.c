@@ -224,7 +224,7 @@ static void take_back(struct local *local, const struct sql_result *result)
     if (local->facts.in_recovery && local->conf_files->has_written &&
         sql_cell(result, 0, COLUMN_WHY) == NULL &&
         !text_equal(sql_cell(result, 0, COLUMN_CONNINFO), local->conf_files->conninfo)) {
-        act_log("settings", "somebody has changed primary_conninfo in a file, and it is set back");
+        act_log("settings", "primary_conninfo was changed in a file, and the change is reverted");
         local->edits_running = true;
         local_write_files(local, after_files);
     }
@@ -252,7 +252,7 @@ static bool takes_reload(const struct local *local)
 static void after_hba_names(struct local *local, struct job *job)
 {
     if (job->status != STATUS_OK) {
-        log_error("%s; run reload when this is mended", job->err.text);
+        log_error("%s; fix this, then run reload", job->err.text);
     } else if (takes_reload(local)) {
         local_signal_reload(local);
     }
@@ -348,7 +348,7 @@ void edits_watch(struct local *local)
         return;
     }
     if (is_settled(local) && has_old_address(local)) {
-        log_info("primary_conninfo gets the new address of its host");
+        log_info("updating primary_conninfo with the new address of its host");
         local->edits_running = true;
         local_write_files(local, after_files);
         return;

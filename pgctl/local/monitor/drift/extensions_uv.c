@@ -78,7 +78,7 @@ static void on_missing(void *owner, const struct sql_result *result)
 
     if (result->failure != SQL_FAILURE_NONE) {
         log_info(
-            "it is not known whether the database \"%s\" has all its libraries here: %s",
+            "could not check whether all libraries of the database \"%s\" are installed here: %s",
             extensions->database, result->text);
         extensions->has_gap = true;
     }
@@ -141,8 +141,7 @@ static void on_database(void *owner, const struct sql_result *result)
     if (connect_here(local, limits, &events, &extensions->sql, &err) != STATUS_OK ||
         sql_query(extensions->sql, missing_query, 2 * LOCAL_QUERY_MS, on_missing, local, &err) !=
             STATUS_OK) {
-        log_warning(
-            "the database \"%s\" could not be looked at: %s", extensions->database, err.text);
+        log_warning("could not check the database \"%s\": %s", extensions->database, err.text);
         extensions->has_gap = true;
         end_visit(local);
     }

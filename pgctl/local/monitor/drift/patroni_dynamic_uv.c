@@ -26,7 +26,7 @@ static void after_write(struct local *local, struct job *job)
 {
     (void)local;
     if (job->status != STATUS_OK) {
-        log_warning("%s; it is tried again after the next reload", job->err.text);
+        log_warning("%s; will retry after the next reload", job->err.text);
     }
 }
 
@@ -49,7 +49,7 @@ void dynamic_copy_watch(struct local *local)
     ASSERT(json != NULL);
     text_init(&text, json, JSON_BYTES - 1);
     if (tree_json_print(local->dynamic.root, 0, &text, &err) != STATUS_OK) {
-        log_warning("patroni.dynamic.json is not written: %s", err.text);
+        log_warning("could not write patroni.dynamic.json: %s", err.text);
         free(json);
         return;
     }

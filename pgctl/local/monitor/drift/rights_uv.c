@@ -15,11 +15,12 @@ LOCAL_STATE(rights);
 static void on_right(void *owner, const struct sql_result *result)
 {
     if (result->failure != SQL_FAILURE_NONE) {
-        watch_warn(owner, "it is not known what PUBLIC may do", result);
+        watch_warn(owner, "could not check the privileges of PUBLIC", result);
     } else if (result->row_count > 0) {
-        log_warning("everybody who may log in can end all servers with a message of 1 GB, because "
-                    "bootstrap.limit_logical_messages acts only when initdb makes the cluster; "
-                    "limit pg_logical_emit_message in each database, as docs/security.md shows");
+        log_warning(
+            "any user who can log in can crash all servers with a message of 1 GB, because "
+            "bootstrap.limit_logical_messages applies only when initdb creates the cluster; "
+            "restrict pg_logical_emit_message in each database, as described in docs/security.md");
     }
 }
 

@@ -66,15 +66,14 @@ static void after_keep_signals(struct local *local, struct job *job)
 
     local->signals->running = false;
     if (args->unprotected) {
-        log_warning(
-            "standby.signal was missing in the data directory of the primary. It keeps others from "
-            "starting a second primary there");
+        log_warning("standby.signal was missing from the data directory of the primary. That file "
+                    "keeps a manual start from creating a second primary");
         local->unprotected = true; /* Somebody may have done so meanwhile. */
     }
     if (args->is_missing && job->status == STATUS_OK) {
         log_warning(
             RECORD_FILE_NAME
-            " was removed from the data directory. A failover needs it, so it is written again");
+            " was removed from the data directory. A failover needs it, so it is recreated");
     }
     local->signals->history_copied = args->history.copied;
     if (args->history.is_restored) {

@@ -110,7 +110,7 @@ static void tell_database(
     char more[48] = "";
 
     if (others != 0) {
-        text_print(more, sizeof more, " (like %u more)", (unsigned)others);
+        text_print(more, sizeof more, " (and %u more)", (unsigned)others);
     }
     if (code == FINDING_SORT_ORDER_DIFFERS) {
         findings_add(found, FINDING_SORT_ORDER_DIFFERS, database->name, more);
@@ -175,7 +175,7 @@ static void note_failure(struct local *local, const char *why)
 
     log_write(
         visit->database->failures + 1 == QUICK_TRIES ? LOG_WARNING : LOG_DEBUG,
-        "the sort order of text in the database \"%s\" could not be compared or recorded: %s",
+        "could not compare or record the sort order of text in the database \"%s\": %s",
         visit->database->name, why);
     visit->has_failed = true;
 }

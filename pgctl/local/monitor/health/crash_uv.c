@@ -120,7 +120,7 @@ static enum status work_explain(struct job *job, struct err *err)
 static void add_process(struct ended_process process, struct text *out)
 {
     if (process.signal == 0) {
-        text_add(out, "PostgreSQL crashed, because one of its processes was killed or has failed");
+        text_add(out, "PostgreSQL crashed, because one of its processes was killed or failed");
     } else if (process.pid == 0) {
         text_addf(out, "the postmaster was killed by signal %d", process.signal);
     } else {
@@ -159,7 +159,10 @@ static void after_explain(struct local *local, struct job *job)
     }
     add_process(process, &text);
     text_add(&text, "; the kernel's count of OOM kills ");
-    text_add(&text, has_risen ? "rose at that time" : knew_kills ? "did not rise" : "is not known");
+    text_add(
+        &text, has_risen    ? "increased at that time"
+               : knew_kills ? "did not increase"
+                            : "is unknown");
     if (process.signal == 0 || process.pid != 0) {
         text_addf(
             &text, "; the statement follows \"terminated by signal\" in %s",

@@ -126,7 +126,7 @@ static void log_worst(
         findings_print(findings, sentence, sizeof sentence);
         log_warning("%s", sentence);
     } else if (kind != effects->logged && effects->logged > EFFECT_LOCK_WAIT) {
-        log_info("no clients fail or stall in numbers any more");
+        log_info("clients are no longer failing or stalling in large numbers");
     }
     effects->logged = kind;
 }
@@ -329,10 +329,10 @@ static void after_read(struct local *local, struct job *job)
         return;
     }
     if (args->was_revived) {
-        log_warning("the process that passes on PostgreSQL's log had ended, and was started again; "
-                    "the lines of the time between are lost");
+        log_warning("the process that forwards PostgreSQL's log exited, and was restarted; the "
+                    "lines logged in between are lost");
     } else if (job->status != STATUS_OK && !effects->has_failed) {
-        log_error("PostgreSQL's log is lost until this is repaired: %s", job->err.text);
+        log_error("PostgreSQL's log output is lost until this is fixed: %s", job->err.text);
     }
     effects->has_failed = job->status != STATUS_OK;
     if (args->ended.signal != 0) {

@@ -177,7 +177,7 @@ static enum status work_find_unread(struct job *job, struct err *err)
 static void after_find_unread(struct local *local, struct job *job)
 {
     const struct obstacle obstacle = {
-        .what = "all of PostgreSQL while its client reads nothing",
+        .what = "all of PostgreSQL (its client is not reading)",
         .holds_change = sessions_change_is_under_way(local),
         .told = &local->held->unread,
     };
@@ -220,7 +220,7 @@ void held_watch_standby(struct local *local)
 
 /* --- Locks on the catalogue. --- */
 
-#define CATALOGUE "log-ins with a lock on the catalogue"
+#define CATALOGUE "logins (with a lock on the catalog)"
 
 static void end_waiters(struct local *local, const struct sql_result *result)
 {
@@ -353,7 +353,7 @@ static void on_holders(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
     const struct obstacle obstacle = {
-        .what = "log-ins with more locks than max_locks_per_transaction has room for",
+        .what = "logins (with more locks than max_locks_per_transaction allows for)",
         .holds_change = sessions_change_is_under_way(local),
         .told = &local->held->told,
     };
@@ -362,11 +362,11 @@ static void on_holders(void *owner, const struct sql_result *result)
     if (result->failure == SQL_FAILURE_FULL) {
         if (sessions_end_suspects(local, NULL, &obstacle)) {
             log_warning(
-                "the lock table is full. If this goes on, prepared transactions hold the locks: "
+                "the lock table is full. If this persists, prepared transactions hold the locks: "
                 "raise max_locks_per_transaction, restart PostgreSQL, and roll them back");
         }
     } else if (result->failure != SQL_FAILURE_NONE) {
-        watch_warn(local, "it is not known who has all locks", result);
+        watch_warn(local, "could not find the sessions that fill the lock table", result);
     } else if (sessions_end_rows(local, result, &obstacle)) {
         local->held->signalled_ms = clock_boot_ms();
     }
@@ -386,13 +386,13 @@ static void on_fillers(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
     const struct obstacle obstacle = {
-        .what = "new settings with temporary files that fill the disk",
+        .what = "new settings (by filling the disk with temporary files)",
         .holds_change = sessions_change_is_under_way(local),
         .told = &local->held->told,
     };
 
     if (result->failure != SQL_FAILURE_NONE) {
-        watch_warn(local, "it is not known who has temporary files", result);
+        watch_warn(local, "could not find the sessions that have temporary files", result);
         return;
     }
     (void)sessions_end_rows(local, result, &obstacle);

@@ -74,7 +74,7 @@ void keep_out_watch(struct local *local)
     if (!local->facts.in_recovery || (local->following && !replay_keeps_next_primary(local)) ||
         time_since(now_ms, keep_out->moved_ms) >= STANDSTILL_MS) {
         /* TOPIC_LOGIN stays until a log-in shows that the reload has taken effect. */
-        log_info("clients are let in again");
+        log_info("client connections are allowed again");
         local->facts.keeps_clients_out = false;
         local_write_files(local, after_files);
     }

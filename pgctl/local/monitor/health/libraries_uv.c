@@ -43,8 +43,8 @@ LOCAL_STATE(libraries);
 #define SPARED_MS 10000 /* It covers the reloads that belong to a change of primary. */
 #define TIMEOUTS  3     /* In a row. A busy machine may cause one. */
 
-#define SEE_LIBRARIES "correct session_preload_libraries or local_preload_libraries"
-#define SEE_LOG       "look at PostgreSQL's log, and at the limit of its processes (TasksMax)"
+#define SEE_LIBRARIES "fix session_preload_libraries or local_preload_libraries"
+#define SEE_LOG       "check PostgreSQL's log, and its process limit (TasksMax)"
 
 /* A LOAD for each library that the files make sessions load; NULL: there is none. ALTER SYSTEM
  * writes an empty value as a library with an empty name. PostgreSQL takes local libraries only from
@@ -113,8 +113,8 @@ static void after_take(struct local *local, struct job *job)
     }
     act_log(
         "settings",
-        "nobody could log in, so the libraries that ALTER SYSTEM has set are taken back, and "
-        "postgresql.auto.conf.refused keeps them: %s",
+        "all logins failed, so the libraries set by ALTER SYSTEM are reverted, and saved in "
+        "postgresql.auto.conf.refused: %s",
         args->why);
     (void)problem_set(local, FINDING_LIBRARIES_TAKEN_BACK, args->why);
     local->libraries->took_back = true;
@@ -450,8 +450,8 @@ static void on_connected(void *owner)
     if (sql_is_by_socket(libraries->sql) && lacks_ipv4(local)) {
         connect_close(&libraries->sql);
         tell_no_clients(
-            local, "its PostgreSQL has got its port only for IPv6",
-            "end the program that has this port, and restart PostgreSQL");
+            local, "its PostgreSQL could bind its port only for IPv6",
+            "stop the program that uses this port, and restart PostgreSQL");
     } else if (streams_here(local) && !spares_upstream(local)) {
         connect_close(&local->libraries->sql);
         try_upstream(local, &local->pg.replication);
@@ -460,7 +460,7 @@ static void on_connected(void *owner)
         /* Without a stream the replica tells why it has none. Its log-in was not tried now. */
         libraries->refuses_clients = local->facts.stream_refused = false;
         if (problem_forget(local, TOPIC_LOGIN) && failed_here) {
-            log_warning("log-ins succeed again");
+            log_warning("logins succeed again");
         }
     }
     if (libraries->took_back) {

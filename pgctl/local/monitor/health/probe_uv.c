@@ -129,7 +129,7 @@ static void tell(struct local *local)
     if (unfit == PG_FIT) {
         facts->unfit_since_ms = 0;
         if (!local->start.stop_asked) { /* A stop ends our log-in, too. */
-            log_info("PostgreSQL serves again");
+            log_info("PostgreSQL is serving again");
         }
     } else {
         /* A refusal or a lack may have been borne for hours. What comes after it gets its own time.
@@ -140,7 +140,7 @@ static void tell(struct local *local)
                                         ? u64_max(probe->began_ms, probe->blocked_ms)
                                         : clock_boot_ms();
         }
-        log_warning("PostgreSQL lives, but cannot serve: %s", why);
+        log_warning("PostgreSQL is running, but cannot serve: %s", why);
     }
     facts->unfit = unfit;
     text_copy_cut(facts->why_unfit, sizeof facts->why_unfit, why);
@@ -255,9 +255,9 @@ static void after_end_covered(struct local *local, struct job *job)
         log_error("%s", job->err.text);
     }
     if (args->is_spoilt) {
-        log_error("the data directory was swapped under a running PostgreSQL, which has "
-                  "overwritten global/pg_control in the new one, so it must not be started: "
-                  "`pgbatonctl reinit` replaces it");
+        log_error("the data directory was replaced while PostgreSQL was running, and PostgreSQL "
+                  "overwrote global/pg_control in the new one, so it must not be started: run "
+                  "`pgbatonctl reinit` to replace it");
     }
     local->control_known = false;
     local->up.control_mtime_ns = 0;
@@ -275,8 +275,8 @@ void watch_end_covered(struct local *local)
         return;
     }
     log_error(
-        "another database has appeared at \"%s\", by a mount or a copy; "
-        "PostgreSQL would write into it, and is killed",
+        "a different database was mounted or copied to \"%s\"; killing PostgreSQL, which would "
+        "otherwise write to it",
         local->files.data_dir);
     job = job_new(local, work_end_covered, after_end_covered);
     args = job_args(job, sizeof *args);
@@ -345,9 +345,8 @@ static void renew_deleted_wal(struct job *job)
     if (args->receiver_pid != 0 && files_open_wal_is_deleted(&job->files, args->receiver_pid) &&
         proc_find_child(args->pid, "walreceiver", NULL) == args->receiver_pid &&
         proc_signal(args->receiver_pid, SIGTERM)) {
-        log_warning(
-            "somebody has deleted the WAL segment that this replica receives; it is fetched "
-            "again. Never delete files in pg_wal");
+        log_warning("the WAL segment that this replica is receiving was deleted; fetching it "
+                    "again. Never delete files in pg_wal");
     }
 }
 
@@ -375,7 +374,7 @@ static void note_room(struct local *local, bool lacks_room)
 {
     if (lacks_room != local->facts.wal_lacks_room) {
         if (lacks_room) {
-            log_warning("hardly any space is left on the volume of pg_wal");
+            log_warning("the volume of pg_wal is almost full");
         }
         local->facts.wal_lacks_room = lacks_room;
         local_flush(local);

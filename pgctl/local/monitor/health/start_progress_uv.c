@@ -34,7 +34,7 @@ static void on_settings(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE ||
         facts_pq_read_settings(&local->up.memory, result, &local->facts, &err) != STATUS_OK) {
         watch_note_trouble(
-            local, "could not look for parameters that need a restart",
+            local, "could not check for parameters that need a restart",
             result->failure != SQL_FAILURE_NONE ? result->text : err.text);
     }
     local_flush(local);

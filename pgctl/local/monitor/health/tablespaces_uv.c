@@ -114,13 +114,13 @@ static enum status remake_unasked(
     struct err why;
     enum status status = item->is_temp
                              ? files_check_never_used(files, item->oid, &why)
-                             : ERR(&why, REFUSED, "temp_tablespaces does not name the tablespace");
+                             : ERR(&why, REFUSED, "the tablespace is not in temp_tablespaces");
 
     if (status != STATUS_OK) {
         return ERR(
             &item->err, REFUSED,
-            "it cannot see whether the database \"%s\" has tables there (that database allows no "
-            "connections, and %s)",
+            "the daemon cannot check whether the database \"%s\" has tables there (that database "
+            "allows no connections, and %s)",
             database, why.text);
     }
     status = files_remake_tablespace(files, item->oid, &item->err);
@@ -143,7 +143,7 @@ static enum status work_remake(struct job *job, struct err *err)
 
         files_find_tablespace_folder(&job->files, item->oid, item->folder);
         if (item->has_tables) {
-            item->status = ERR(&item->err, REFUSED, "tables or a database lie in it");
+            item->status = ERR(&item->err, REFUSED, "it contains tables or a database");
         } else if (round->is_paused) {
             item->status = ERR(&item->err, REFUSED, "the cluster is paused");
         } else if (round->doubt[0] != '\0') {
@@ -160,10 +160,9 @@ static enum status work_remake(struct job *job, struct err *err)
 static const char *advise(const struct emptied *item)
 {
     return item->has_tables
-               ? "bring its files back; or switch over to a replica that has them, and run "
-                 "`" CTL_NAME " reinit` for this node; or drop what lies in it"
-               : "remove that cause, and the daemon tries again within a minute; or drop the "
-                 "tablespace";
+               ? "restore its files; or switch over to a replica that has them, and run `" CTL_NAME
+                 " reinit` for this node; or drop the objects in it"
+               : "fix the cause, and the daemon retries within a minute; or drop the tablespace";
 }
 
 /* A replica has the finding that it lacks the files, so only its log says why they stay away. */
@@ -187,7 +186,7 @@ static void after_remake(struct local *local, struct job *job)
         if (local->facts.in_recovery) {
             if (tablespaces->tries == 0) {
                 log_warning(
-                    "the directory of the tablespace in \"%s\" is not made again, because %s",
+                    "the directory of the tablespace in \"%s\" is not recreated, because %s",
                     item->folder, item->err.text);
             }
             continue;
@@ -223,7 +222,7 @@ static void give_up_visit(struct local *local, const char *why)
     if (tablespaces->stage == STAGE_VISIT) {
         text_print(
             tablespaces->round.doubt, sizeof tablespaces->round.doubt,
-            "it cannot see whether the database \"%s\" has tables there (%s)",
+            "the daemon cannot check whether the database \"%s\" has tables there (%s)",
             tablespaces->database, why);
         remake(local);
     }
@@ -329,7 +328,7 @@ static void on_uses(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         text_print(
             tablespaces->round.doubt, sizeof tablespaces->round.doubt,
-            "it cannot read the list of tablespaces (%s)", result->text);
+            "the daemon cannot read the list of tablespaces (%s)", result->text);
         remake(local);
         return;
     }

@@ -143,7 +143,7 @@ static void after_search(struct local *local, struct job *job)
         return; /* The files are others now. */
     }
     if (job->status != STATUS_OK) {
-        log_warning("a copy of a database in the WAL may go unseen: %s", job->err.text);
+        log_warning("a database copy recorded in the WAL may go undetected: %s", job->err.text);
     }
     state->search = args->is_last ? (struct wal_search){.from_lsn = 0} : args->search;
     state->since_wall_ms = args->since_wall_ms;

@@ -41,7 +41,7 @@ static void after_write(struct local *local, struct job *job)
     struct write_args *args = job_args(job, sizeof *args);
 
     if (job->status != STATUS_OK && !local->high_water->has_failed) {
-        log_warning("if this node loses WAL, that may stay unnoticed: %s", job->err.text);
+        log_warning("a loss of WAL on this node may go undetected: %s", job->err.text);
     }
     local->high_water->has_failed = job->status != STATUS_OK;
     local->high_water->is_running = false;
@@ -119,7 +119,7 @@ static void after_history(struct local *local, struct job *job)
         local->kept_lsn = history_begin(job->text);
     }
     if (local->record.promised_lsn > local->kept_lsn) {
-        log_warning("PostgreSQL has ended during its promotion, and may not have replayed all WAL");
+        log_warning("PostgreSQL exited during promotion, and may not have replayed all WAL");
         high_water_put_out_of_reach(local);
     }
     local->high_water->judged(local);

@@ -133,7 +133,7 @@ static void after_find_newest(struct local *local, struct job *job)
     }
     if (!local->busy && !local->closing && record->data_dir_id == job->record.data_dir_id &&
         record->doubt_id == job->record.doubt_id && args->oid < record->doubt_oid) {
-        log_info("each database that may have had wrong rows was dropped");
+        log_info("every database that may have had wrong rows was dropped");
         record_end_doubt(local);
     }
 }

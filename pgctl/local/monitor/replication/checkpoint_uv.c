@@ -76,7 +76,7 @@ static void on_connected(void *owner)
 
     connect_note_success(local);
     if (sql_query(local->checkpoint->sql, query, 0, on_checkpoint, local, &err) != STATUS_OK) {
-        log_warning("no checkpoint: %s", err.text);
+        log_warning("could not run a checkpoint: %s", err.text);
         drop(local);
     }
 }
@@ -100,7 +100,7 @@ static void on_failed(void *owner, enum sql_failure failure, const struct err *e
     if (failure == SQL_FAILURE_AUTH && local->awaits.checkpointed != NULL) {
         text_copy_cut(local->why_not, sizeof local->why_not, err->text);
     }
-    log_warning("no checkpoint: %s", err->text);
+    log_warning("could not run a checkpoint: %s", err->text);
     drop(local);
 }
 
@@ -117,7 +117,7 @@ static void open_connection(struct local *local)
 
     if (connect_here(local, limits, &checkpoint_events, &local->checkpoint->sql, &err) !=
         STATUS_OK) {
-        log_warning("no checkpoint: %s", err.text);
+        log_warning("could not run a checkpoint: %s", err.text);
         end(local);
     }
 }
@@ -196,7 +196,7 @@ static void on_looked(void *owner, const struct sql_result *result)
     local->checkpoint->waits = result->row_count > 0 ? local->checkpoint->waits + 1 : 0;
     local->facts.checkpoint_stuck = local->checkpoint->waits >= STUCK_LOOKS;
     if (local->facts.checkpoint_stuck && !was_stuck) {
-        log_warning("the checkpoint stands still, because a session keeps a page locked");
+        log_warning("the checkpoint is stalled, because a session holds a lock on a page");
     }
     if (local->facts.checkpoint_stuck && local->awaits.checkpointed != NULL) {
         checkpoint_cancel(local); /* The stop gets rid of that session. */

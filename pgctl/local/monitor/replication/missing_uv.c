@@ -67,9 +67,9 @@ static void note_ahead(struct local *local)
 {
     /* While the primary changes, this server may have been rewound since we were told to follow. */
     if (local->closely) {
-        log_info("\"%s\" has less WAL than this replica; it is asked again", local->upstream.name);
+        log_info("\"%s\" has less WAL than this replica; will check again", local->upstream.name);
     } else {
-        watch_mark_forked(local, "its WAL ends behind that of the primary");
+        watch_mark_forked(local, "its WAL extends beyond the end of the primary's");
     }
     connect_close(&local->missing->sql);
 }
@@ -90,7 +90,7 @@ static void give_up(struct local *local, const char *why)
     char text[sizeof missing->why];
 
     text_print(
-        text, sizeof text, "\"%s\" does not send it WAL: %s", local->upstream.name,
+        text, sizeof text, "\"%s\" is not sending it WAL: %s", local->upstream.name,
         watch_words_of_server(why));
     if (!text_equal(text, missing->why)) {
         text_copy_cut(missing->why, sizeof missing->why, text);
@@ -127,9 +127,8 @@ static void on_stream(void *owner, const struct sql_result *result)
     text_copy_cut(
         local->missing->why, sizeof local->missing->why,
         replay_stands(local)
-            ? "cannot replay WAL that it has received; if its log calls it invalid, "
-              "run CHECKPOINT on the primary, then restart this node, and at last "
-              "reinit it"
+            ? "cannot replay WAL that it has received; if its log reports invalid WAL, run "
+              "CHECKPOINT on the primary, then restart this node, and as a last resort reinit it"
             : "");
     local->missing->answers = 0;
     local->missing->idle_pid = local->up.memory.receiver_pid;
@@ -228,8 +227,8 @@ static void on_role(void *owner, const struct sql_result *result)
         give_up(local, result->text);
     } else if (text_equal(sql_cell(result, 0, 0), "on")) {
         give_up(
-            local, "that server is a standby with less WAL than this node, so a promotion there "
-                   "would lose commits; wait until it has caught up, or repair its replication");
+            local, "that server is a standby with less WAL than this node, so promoting it would "
+                   "lose commits; wait until it has caught up, or fix its replication");
     } else {
         note_ahead(local);
     }

@@ -130,15 +130,16 @@ static void tell(struct local *local, struct pg_position position, uint64_t repl
     if (!facts->mute && local->up.is_locked) {
         text_copy_cut(
             facts->progress, sizeof facts->progress,
-            "lets nobody in, perhaps because the old primary had locked the catalogue; such a lock "
-            "ends by itself when this node is promoted or follows the next primary");
+            "accepts no connections, perhaps because the old primary had locked the catalog; such "
+            "a lock is released when this node is promoted or follows the next primary");
         facts->progress_ms = clock_boot_ms();
     } else if (!facts->mute) {
-        log_warning("PostgreSQL lets nobody in: a transaction with more than 64 subtransactions "
-                    "was open on the primary when this standby started");
+        log_warning("PostgreSQL accepts no connections: a transaction with more than 64 "
+                    "subtransactions was open on the primary when this standby started");
         text_copy_cut(
             facts->progress, sizeof facts->progress,
-            "lets nobody in until the primary ends its transactions with over 64 subtransactions");
+            "accepts no connections until the primary's transactions with over 64 subtransactions "
+            "end");
         facts->progress_ms = clock_boot_ms();
     }
     facts->mute = facts->in_recovery = facts->sql_ok = true;

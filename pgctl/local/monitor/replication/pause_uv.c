@@ -138,8 +138,9 @@ static void ask_cause(struct local *local)
 
     if (!local->control_known) {
         local_fail(
-            local, "replay is paused, and the daemon cannot tell whether it may resume it, because "
-                   "it has no answer from pg_controldata: check that this program works there");
+            local,
+            "replay is paused, and the daemon cannot tell whether it is safe to resume, because "
+            "pg_controldata returned no result: check that this program works on that node");
         return;
     }
     write_query(&local->control, query);

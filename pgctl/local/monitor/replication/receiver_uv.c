@@ -42,8 +42,8 @@ void receiver_watch(struct local *local)
         time_since(clock_boot_ms(), receiver->since_ms) >= HANG_MS && remote_pass_on(local)) {
         receiver->since_ms = clock_boot_ms();
         log_warning(
-            "a host of standby_cluster.host does not answer the WAL receiver, so it begins again "
-            "with %s, port %u",
+            "a host in standby_cluster.host is not responding to the WAL receiver, which now "
+            "retries with %s, port %u",
             local->upstream.host, (unsigned)local->upstream.port);
         local_write_files(local, after_files);
     }

@@ -59,7 +59,7 @@
     " WHERE backend_type OPERATOR(pg_catalog.=) 'startup'" \
     " AND wait_event OPERATOR(pg_catalog.=) 'ProcSignalBarrier'"
 
-#define REPLAY "the replay of this replica"
+#define REPLAY "replay on this replica"
 
 /* Sessions that hold up the replay of a standby. */
 struct replay {
@@ -137,7 +137,7 @@ static void on_waits_for_all(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
     const struct obstacle obstacle = {
-        .who = "log-ins that are not finished",
+        .who = "incomplete logins",
         .what = REPLAY,
         .holds_change = sessions_change_is_under_way(local),
     };
@@ -342,7 +342,7 @@ void replay_watch(struct local *local)
 void replay_end_logins(struct local *local)
 {
     const struct obstacle obstacle = {
-        .who = "log-ins that wait for the catalogue",
+        .who = "logins waiting for the catalog",
         .what = REPLAY,
         .holds_change = sessions_change_is_under_way(local),
     };

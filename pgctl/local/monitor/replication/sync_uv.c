@@ -56,9 +56,9 @@ LOCAL_STATE(sync_names);
 
 #define BEHIND_LSN 1048576 /* No bulk write has left a standby that lacks less. */
 
-static const char lag_advice[] = "WAL arrives, but more slowly than it was written, so wait, or "
-                                 "slow down or end the bulk write; "
-                                 "if there is none, look at the network and at the standbys' disks";
+static const char lag_advice[] =
+    "WAL is arriving more slowly than it was written: wait, or slow down or stop the bulk write; "
+    "if there is none, check the network and the standbys' disks";
 
 static void ask(struct local *local);
 
@@ -126,7 +126,7 @@ static void finish(struct local *local, uint64_t lsn)
         pg_lsn_print(lsn, text);
         log_warning(
             "commits up to %s may have been acknowledged without a standby; only a replica that "
-            "has this WAL takes over by itself",
+            "has this WAL is promoted automatically",
             text);
     }
     local->sync_names->is_bypassed = false;
@@ -203,7 +203,7 @@ static void on_checkpoint(void *owner, const struct sql_result *result)
 
     connect_close(&local->sync_names->sql);
     if (result->failure != SQL_FAILURE_NONE) {
-        watch_warn(local, "synchronous commits need a checkpoint to begin, and it failed", result);
+        watch_warn(local, "the checkpoint required to enable synchronous commits failed", result);
         return;
     }
     local->sync_names->was_off = false;
@@ -216,7 +216,8 @@ static void on_released(void *owner, const struct sql_result *result)
     struct local *local = owner;
 
     if (result->failure != SQL_FAILURE_NONE) {
-        watch_warn(local, "commits that wait now may have to wait for the next commit", result);
+        watch_warn(
+            local, "commits that are waiting now may have to wait for the next commit", result);
     }
     connect_close(&local->sync_names->sql);
 }
@@ -242,7 +243,7 @@ static void end_if_it_hangs(struct local *local, pid_t sender)
 {
     if (sessions_is_deaf(&local->sync_names->stale, sender) && !local->dynamic.pause) {
         log_warning(
-            "a WAL sender does not take the new synchronous_standby_names, and is ended: pid=%ld",
+            "a WAL sender did not apply the new synchronous_standby_names; terminating it: pid=%ld",
             (long)sender);
         local->sync_names->stale.since_ms = clock_boot_ms();
         (void)proc_signal(sender, SIGTERM); /* It may have ended already. */
@@ -277,7 +278,7 @@ static void on_names(void *owner, const struct sql_result *result)
         result->failure == SQL_FAILURE_TIMEOUT || result->failure == SQL_FAILURE_TOO_MANY;
     if (result->failure != SQL_FAILURE_NONE || result->row_count != 1 ||
         !pg_lsn_parse(sql_cell(result, 0, 2), &lsn)) {
-        watch_warn(local, "synchronous_standby_names could not be read", result);
+        watch_warn(local, "could not read synchronous_standby_names", result);
         /* The session of the status query may be older than the access lines. */
         (void)connect_other_way(local, local->sync_names->sql, result->failure, result->text);
         connect_close(&local->sync_names->sql);
@@ -297,7 +298,7 @@ static void on_names(void *owner, const struct sql_result *result)
     names = sql_cell(result, 0, 0);
     if (!are_same_names(names, wanted) && local->sync_names->checked_id == local->sync.id) {
         log_error(
-            "somebody has set synchronous_standby_names to '%s' in a file, and it is set back; "
+            "synchronous_standby_names was set to '%s' in a file, and the change is reverted; "
             "change synchronous_mode or postgresql.parameters with " CTL_NAME
             " edit-config instead",
             names);
@@ -471,7 +472,7 @@ void sync_tend_mute(struct local *local)
         (local->cut || !local->dynamic.pause) &&
         proc_signal((pid_t)local->status.server_pid, SIGINT)) {
         /* In a pause a standby is cut only for a failover that somebody has asked for. */
-        log_info("it is started again with the new synchronous_standby_names");
+        log_info("restarting PostgreSQL with the new synchronous_standby_names");
         local->start.stop_asked = true;
     }
 }
@@ -684,7 +685,7 @@ static void tell_lag(const struct local *local, struct findings *found)
     struct text text;
 
     text_init(&text, why, sizeof why);
-    text_add(&text, "the synchronous standbys stream, but are ");
+    text_add(&text, "the synchronous standbys are streaming, but are ");
     amount_add_bytes(&text, local->facts.position.lsn - local->sync_names->reached_lsn);
     text_add(&text, " behind");
     if (sample != NULL && sample->writer.pid != 0) {
@@ -700,7 +701,7 @@ static void tell_vain_wait(struct local *local, struct findings *found)
     if (count_users_standbys(local) > 0) {
         findings_add(
             found, FINDING_NAMED_STANDBY_SILENT,
-            standbys_lag(local) ? lag_advice : "repair it, or change the parameter");
+            standbys_lag(local) ? lag_advice : "fix it, or change the parameter");
     } else {
         findings_add(found, find_vain_wait(local));
     }
@@ -731,9 +732,9 @@ static void find_wait(struct local *local, struct findings *found)
         tell_lag(local, found);
     } else if (facts->commits_wait) {
         findings_add(
-            found, FINDING_COMMITS_WAIT, "too few synchronous standbys get WAL",
-            local->sync.strict ? "repair them, or run edit-config -s synchronous_mode_strict=false"
-                               : "repair them");
+            found, FINDING_COMMITS_WAIT, "too few synchronous standbys are receiving WAL",
+            local->sync.strict ? "fix them, or run edit-config -s synchronous_mode_strict=false"
+                               : "fix them");
     }
 }
 
@@ -888,8 +889,8 @@ static void doubt_reload(struct local *local)
     local->sync_names->conf_wall_ms = local->up.memory.conf_load_wall_ms;
     if (is_foreign && facts->writable && local->sync_names->alone_ms != 0) {
         log_warning(
-            "somebody has reloaded the settings while commits waited, and may have ended their "
-            "wait; only a replica that has all WAL until now takes over by itself");
+            "the settings were reloaded externally while commits were waiting, which may have "
+            "released them; only a replica that has all WAL up to now is promoted automatically");
         facts->bypassed_lsn = u64_max(facts->bypassed_lsn, facts->position.lsn);
     }
 }

@@ -57,9 +57,10 @@ static void add(struct local *local, uint64_t commits)
     if (seen->warned_ms == 0 || time_since(clock_boot_ms(), seen->warned_ms) >= WARN_MS) {
         seen->warned_ms = clock_boot_ms();
         log_warning(
-            "commits are visible that no synchronous standby has confirmed, and a failover may "
-            "lose them (%" PRIu64 " so far): do not cancel commits that wait, and do not lower "
-            "synchronous_commit; those of autovacuum and of temporary tables do no harm",
+            "some visible commits were not confirmed by a synchronous standby, and a failover may "
+            "lose them (%" PRIu64
+            " so far): do not cancel waiting commits, and do not lower synchronous_commit; commits "
+            "of autovacuum and of temporary tables are harmless",
             local->facts.unconfirmed_commits);
     }
 }
