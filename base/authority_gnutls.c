@@ -165,7 +165,7 @@ enum status authority_make_self_signed(struct text *out, struct err *err)
     rc = rc < 0 ? rc : sign(pair.certificate, &pair);
     rc = rc < 0 ? rc : add_with_key(&pair, out);
     pair_free(&pair);
-    return result_of(rc, "make a self-signed certificate", err);
+    return result_of(rc, "create a self-signed certificate", err);
 }
 
 bool authority_is_pair(const char *pem)
@@ -197,7 +197,7 @@ enum status authority_make_secret(char secret[AUTHORITY_SECRET_SIZE], struct err
     }
     gnutls_free(pem.data);
     pair_free(&pair);
-    return result_of(rc, "make the key of an authority", err);
+    return result_of(rc, "create a CA key", err);
 }
 
 static bool read_secret(const char *secret, gnutls_x509_privkey_t key)
@@ -226,8 +226,8 @@ static enum status open_authority(const char *secret, const struct pair *pair, s
     if (!read_secret(secret, pair->key)) {
         return ERR(
             err, INVALID,
-            "is not the key of an authority; copy the whole line from another node, or for a new "
-            "authority give what `" CTL_NAME " tls new-secret` prints");
+            "is not a valid CA key; copy the whole line from another node, or, for a new CA, use "
+            "the output of `" CTL_NAME " tls new-secret`");
     }
     rc = find_id(pair->key, id);
     (void)snprintf(
@@ -237,7 +237,7 @@ static enum status open_authority(const char *secret, const struct pair *pair, s
     rc = rc < 0 ? rc : gnutls_x509_crt_set_basic_constraints(pair->certificate, 1, 0);
     rc = rc < 0 ? rc : gnutls_x509_crt_set_key_usage(pair->certificate, GNUTLS_KEY_KEY_CERT_SIGN);
     rc = rc < 0 ? rc : sign(pair->certificate, pair);
-    return result_of(rc, "make the certificate of the authority", err);
+    return result_of(rc, "create the CA certificate", err);
 }
 
 enum status authority_print(const char *secret, struct text *out, struct err *err)
@@ -281,7 +281,7 @@ static enum status keep_authorities(
     ASSERT(!text_overflowed(&text));
     if (status == STATUS_OK && (found.size == 0 || !text_equal((const char *)found.data, pem))) {
         status = cache_file_replace(wish->authority_file, pem, 0644, err);
-        *change = status == STATUS_OK ? "the authorities have changed" : *change;
+        *change = status == STATUS_OK ? "the certificate authorities changed" : *change;
     }
     free(found.data);
     return status;
@@ -394,11 +394,11 @@ static const char *find_flaw(
         return "this node had no usable certificate";
     }
     if (!is_signed_by(node->certificate, authority)) {
-        return "another authority had signed the certificate";
+        return "the certificate was signed by a different CA";
     }
     for (const char *names = wish->names; take_name(&names, name);) {
         if (!has_name(node->certificate, name)) {
-            return "the certificate lacked a name or an address";
+            return "the certificate was missing a name or an address";
         }
     }
     return *ends_s < now_s + (AUTHORITY_RENEWAL_DAYS * DAY_S)
@@ -427,7 +427,7 @@ static enum status renew(
     status = result_of(issue(wish, authority, ends_s, &text), "issue a certificate", err);
     if (status == STATUS_OK) {
         status = text_overflowed(&text)
-                     ? ERR(err, FULL, "the certificate would be too large; give fewer names")
+                     ? ERR(err, FULL, "the certificate would be too large; specify fewer names")
                      : cache_file_replace(wish->node_file, pem, 0600, err);
     }
     free(pem);

@@ -268,7 +268,7 @@ enum status file_replace_by_link(const char *path, const char *text, struct err 
     }
     (void)unlink(made); /* Of a daemon that was killed here. */
     if (symlink(text, made) == -1 || rename(made, path) == -1) {
-        return ERR(err, IO, "could not make link \"%s\": %s", path, strerror(errno));
+        return ERR(err, IO, "could not create link \"%s\": %s", path, strerror(errno));
     }
     return file_sync_parent(path, err);
 }
@@ -357,7 +357,7 @@ static enum status remove_entry(FTSENT *entry, struct err *err)
     case FTS_NS:
         /* Somebody else may have been quicker. */
         errno = entry->fts_errno;
-        return errno == ENOENT ? STATUS_OK : sys_err(err, "look at", entry->fts_path);
+        return errno == ENOENT ? STATUS_OK : sys_err(err, "stat", entry->fts_path);
     case FTS_DNR:
     case FTS_ERR:
         errno = entry->fts_errno;

@@ -208,7 +208,7 @@ void hosts_open(const char *dir, bool writes)
         status = ERR(&err, CORRUPT, "file \"%s\" is damaged, or comes from a newer version", path);
     }
     if (status != STATUS_OK && status != STATUS_NOT_FOUND && writes) {
-        log_warning("%s; each host name has to be looked up once more", err.text);
+        log_warning("%s; all host names must be looked up again", err.text);
     }
     lock();
     if (status == STATUS_OK) {
@@ -269,7 +269,7 @@ static void save(void)
         table.is_saving = false;
         table.is_unsaved = table.is_unsaved || status != STATUS_OK;
         if (status != STATUS_OK && !table.has_told_unsaved) {
-            log_warning("%s; the next start of this daemon may need the name server", err.text);
+            log_warning("%s; the next start of this daemon may depend on DNS", err.text);
         }
         table.has_told_unsaved = status != STATUS_OK;
     }
@@ -307,10 +307,10 @@ static void tell_news(const struct host *host, int failure, const struct address
     }
     if (failure != 0 && host->failure == 0) {
         log_warning(
-            "could not look up \"%s\": %s; this node goes on with its last address, %s", host->name,
-            gai_strerror(failure), host->addresses.items[0]);
+            "could not look up \"%s\": %s; this node continues with the last known address, %s",
+            host->name, gai_strerror(failure), host->addresses.items[0]);
     } else if (failure == 0 && !contains(addresses, host->addresses.items[0])) {
-        log_info("\"%s\" has the address %s now", host->name, addresses->items[0]);
+        log_info("\"%s\" now resolves to %s", host->name, addresses->items[0]);
     } else if (failure == 0 && host->failure != 0) {
         log_info("\"%s\" can be looked up again", host->name);
     }
@@ -385,7 +385,7 @@ static void describe(struct host *host, uint64_t now_ms, struct hosts_found *fou
     found->stale_count = host->stale_count;
     found->is_denied = host->failure == EAI_NONAME;
     found->why =
-        host->failure != 0 ? gai_strerror(host->failure) : "the name server does not answer";
+        host->failure != 0 ? gai_strerror(host->failure) : "the name server is not responding";
 }
 
 /* What has happened to another name has probably happened to this one too. */

@@ -95,7 +95,8 @@ static enum status parse_field(
     if (end == NULL || !find_field(name, length, &part->field)) {
         return ERR(
             err, INVALID,
-            "no field at \"%%(%s\"; use those of Python's logging, as asctime, levelname, message",
+            "unknown field at \"%%(%s\"; use the fields of Python's logging, such as asctime, "
+            "levelname, message",
             name);
     }
     if (name[length] == ':') {

@@ -146,7 +146,7 @@ static void write_batch(struct log_file *file)
         char message[64];
 
         (void)snprintf(
-            message, sizeof message, "%" PRIu64 " lines of the log were lost here",
+            message, sizeof message, "%" PRIu64 " log lines were lost here",
             queue.lost - queue.lost_told);
         lost_length = print_line(lost_line, LOG_WARNING, message);
         queue.lost_told = queue.lost;
@@ -209,7 +209,7 @@ static enum status start_writer(struct err *err)
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     (void)pthread_attr_destroy(&attributes);
     return rc == 0 ? STATUS_OK
-                   : ERR(err, IO, "could not start the thread of the log: %s", strerror(rc));
+                   : ERR(err, IO, "could not start the logging thread: %s", strerror(rc));
 }
 
 /* What was logged before still has the old format, and may find itself in the new file. */

@@ -7,11 +7,11 @@
 
 #include "base/name.h"
 
-#define SITE_HELP_VOTES                                                                         \
-    "spread the votes over three sites, so that each has less than half of them (a witness is " \
-    "enough for a vote)"
-#define SITE_HELP_COMMITS                                        \
-    "let commits wait for a replica in another site: `" CTL_NAME \
+#define SITE_HELP_VOTES                                                                     \
+    "spread the voters over three sites, so that each site has fewer than half of them (a " \
+    "witness counts as a voter)"
+#define SITE_HELP_COMMITS                                         \
+    "make commits wait for a replica in another site: `" CTL_NAME \
     " edit-config -s synchronous_cross_site=prefer_remote`"
 
 #endif
