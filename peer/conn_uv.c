@@ -271,17 +271,17 @@ static enum status check_greeting(struct conn *conn, const struct frame *frame, 
     char host[RAFT_ADDRESS_SIZE];
 
     if (frame->channel != FRAME_CHANNEL_GREETING || !read_address(frame, conn->peer_address)) {
-        return ERR(err, REFUSED, "it did not greet");
+        return ERR(err, REFUSED, "it sent no handshake");
     }
     if (frame->sender_id != raft_id(conn->peer_address)) {
         return ERR(
             err, REFUSED,
-            "the node id that it sends is not that of its address \"%s\"; no setting causes this: "
-            "check which program runs there",
+            "the node id that it sent does not match its address \"%s\"; no setting causes this: "
+            "check which program is running there",
             conn->peer_address);
     }
     if (frame->sender_id == conn->settings.self->id) {
-        return ERR(err, REFUSED, "it has our own address \"%s\"", conn->peer_address);
+        return ERR(err, REFUSED, "it has this node's own address \"%s\"", conn->peer_address);
     }
     host_of(moves_find(conn->settings.moves, conn->peer_address), host);
     if (conn->tls != NULL && !tls_peer_is(conn->tls, host)) {
@@ -324,9 +324,9 @@ static void fail_frame(struct conn *conn, enum frame_result result)
     struct err err;
 
     if (result == FRAME_NOT_OURS && conn->tls == NULL && bytes[0] == TLS_RECORD_HANDSHAKE) {
-        ERR(&err, REFUSED, "it speaks TLS, and this node is set to be insecure");
+        ERR(&err, REFUSED, "it uses TLS, but this node has raft.insecure set");
     } else if (result == FRAME_OTHER_VERSION) {
-        ERR(&err, REFUSED, "%s: it speaks %d, this node %d", frame_result_text(result),
+        ERR(&err, REFUSED, "%s: it uses %d, this node %d", frame_result_text(result),
             frame_version(bytes), FRAME_VERSION);
     } else {
         ERR(&err, REFUSED, "%s", frame_result_text(result));
@@ -491,7 +491,7 @@ void conn_start(struct conn *conn)
         rc = uv_read_start((uv_stream_t *)&conn->tcp, on_alloc, on_read);
     }
     if (rc != 0) {
-        fail_uv(conn, "set the connection up", rc);
+        fail_uv(conn, "set up the connection", rc);
     } else if (conn->settings.keys == NULL) {
         if (conn->settings.side != TLS_SERVER) {
             send_greeting(conn);
@@ -523,10 +523,10 @@ void conn_check(struct conn *conn, uint64_t now_ms)
     struct err err;
 
     if (conn->state == CONN_GREETING && now_ms >= conn->deadline_ms) {
-        ERR(&err, TIMEOUT, "no greeting within %d ms", CONN_GREETING_MS);
+        ERR(&err, TIMEOUT, "no handshake within %d ms", CONN_GREETING_MS);
         conn_fail(conn, &err);
     } else if (conn->state == CONN_UP && is_stalled(conn, now_ms)) {
-        ERR(&err, TIMEOUT, "it takes no data for %d ms", CONN_STALL_MS);
+        ERR(&err, TIMEOUT, "it accepted no data for %d ms", CONN_STALL_MS);
         conn_fail(conn, &err);
     }
 }

@@ -22,8 +22,8 @@ const char *frame_result_text(enum frame_result result)
     static const char *const texts[] = {
         [FRAME_MORE] = "the frame is not complete",
         [FRAME_READY] = "the frame is complete",
-        [FRAME_NOT_OURS] = "not our protocol",
-        [FRAME_OTHER_VERSION] = "another version of the protocol",
+        [FRAME_NOT_OURS] = "unrecognized protocol",
+        [FRAME_OTHER_VERSION] = "different protocol version",
         [FRAME_TOO_LONG] = "the frame is longer than allowed",
         [FRAME_BAD_CHECKSUM] = "the frame's checksum does not match",
     };

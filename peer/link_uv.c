@@ -73,7 +73,7 @@ static void on_conn_up(void *owner, struct conn *conn)
     struct err err;
 
     if (conn->peer_id != link->id) {
-        ERR(&err, REFUSED, "it calls itself \"%s\"", conn->peer_address);
+        ERR(&err, REFUSED, "it identifies itself as \"%s\"", conn->peer_address);
         conn_fail(conn, &err);
         return;
     }

@@ -190,7 +190,7 @@ static bool make_room(struct mesh *mesh)
     if (silent == NULL) {
         return false;
     }
-    ERR(&err, REFUSED, "too many connections that do not greet");
+    ERR(&err, REFUSED, "too many connections without a handshake");
     conn_fail(&silent->conn, &err);
     forget_accepted(mesh, silent);
     return true;
@@ -206,7 +206,7 @@ static void tell_copy(
 
     if (!is_first && may_warn(&mesh->limit, address, "copy")) {
         log_warning(
-            "node \"%s\" is there twice, at %s and at %s: one machine is a copy of the other. Stop "
+            "node \"%s\" exists twice, at %s and at %s: one machine is a copy of the other. Stop "
             "the copy",
             address, older->host, newest->host);
     }
@@ -266,7 +266,7 @@ static void on_accepted_up(void *owner, struct conn *conn)
 
     if (is_impostor(accepted->mesh, conn)) {
         ERR(&err, REFUSED,
-            "its raft.self_addr \"%s\" is that of another node; give each node its own",
+            "its raft.self_addr \"%s\" is used by another node; each node needs its own",
             conn->peer_address);
         conn->peer_id = 0; /* Whoever it is. */
         conn_fail(conn, &err);
@@ -289,8 +289,8 @@ static void deliver(struct mesh *mesh, const struct conn *conn, const struct fra
         mesh->stats.wrong_cluster_count++;
         if (may_warn(&mesh->limit, conn->peer_address, "cluster")) {
             log_warning(
-                "peer \"%s\" belongs to another cluster: its id is %016" PRIx64
-                ", that of this node's %016" PRIx64,
+                "peer \"%s\" belongs to another cluster: its cluster id is %016" PRIx64
+                ", but this node's is %016" PRIx64,
                 conn->peer_address, frame->cluster_id, mesh->self.cluster_id);
         }
     }
@@ -632,7 +632,7 @@ void mesh_renew_certificates(struct mesh *mesh)
     }
     if (tls_keys_create(&settings, &keys, &err) != STATUS_OK) {
         /* Perhaps only one of the files is new yet. */
-        log_warning("the certificate for the other nodes stays the old one: %s", err.text);
+        log_warning("could not reload the Raft certificate; keeping the old one: %s", err.text);
         return;
     }
     tls_keys_destroy(mesh->keys);
@@ -641,7 +641,7 @@ void mesh_renew_certificates(struct mesh *mesh)
         mesh->links[i]->settings.keys = keys;
         mesh->links[i]->conn.settings.keys = keys; /* It may still be connecting. */
     }
-    log_info("the certificate for the other nodes was read again: \"%s\"", settings.certfile);
+    log_info("reloaded the Raft certificate \"%s\"", settings.certfile);
 }
 
 static void on_file_changed(
@@ -721,8 +721,8 @@ static void warn_of_loopback(const struct sockaddr_storage *address, const char 
     if (ip_of_socket_address(address, &ip) && ip_is_loopback(&ip)) {
         ip_print(&ip, name, sizeof name);
         log_warning(
-            "\"%s\" is %s on this machine, so the other nodes cannot reach this one; correct "
-            "/etc/hosts, or give its address in the network",
+            "\"%s\" resolves to %s on this machine, so the other nodes cannot reach this node; fix "
+            "/etc/hosts, or specify its network address",
             text, name);
     }
 }
@@ -740,7 +740,7 @@ static enum status listen_on(
     }
     return ERR(
         err, IO, "could not listen on \"%s\": %s%s", text, uv_strerror(rc),
-        rc == UV_EADDRINUSE      ? "; `ss -ltnp` shows which program has the port"
+        rc == UV_EADDRINUSE      ? "; `ss -ltnp` shows which program uses the port"
         : rc == UV_EADDRNOTAVAIL ? "; this machine does not have this address"
                                  : "");
 }
@@ -763,7 +763,7 @@ static enum status make_keys(
         return STATUS_OK;
     }
     if (settings->password == NULL && settings->certfile == NULL) {
-        return ERR(err, INVALID, "peer traffic needs a password or a certificate");
+        return ERR(err, INVALID, "connections between nodes require a password or a certificate");
     }
     status = tls_keys_create(&tls, &mesh->keys, err);
     for (uint32_t i = 0; status == STATUS_OK && settings->password == NULL && i < FILES; i++) {

@@ -156,7 +156,7 @@ static enum status add_secret(struct tls_keys *keys, const char *password, struc
         rc = gnutls_psk_set_client_credentials(
             secret->client, keys->identity, &key, GNUTLS_PSK_KEY_RAW);
     }
-    return rc == 0 ? STATUS_OK : gnutls_err(err, "set the password up", rc);
+    return rc == 0 ? STATUS_OK : gnutls_err(err, "set up the password", rc);
 }
 
 static enum status use_password(
@@ -180,7 +180,7 @@ static enum status use_password(
     }
     rc = gnutls_psk_allocate_server_credentials(&keys->psk_server);
     if (rc != 0) {
-        return gnutls_err(err, "set the password up", rc);
+        return gnutls_err(err, "set up the password", rc);
     }
     gnutls_psk_set_server_credentials_function(keys->psk_server, find_key);
     return STATUS_OK;
@@ -206,7 +206,7 @@ static enum status use_files(
     int rc = gnutls_certificate_allocate_credentials(&keys->certificates);
 
     if (rc != 0) {
-        return gnutls_err(err, "set certificates up", rc);
+        return gnutls_err(err, "set up certificates", rc);
     }
     rc = gnutls_certificate_set_x509_key_file(
         keys->certificates, settings->certfile, settings->keyfile, GNUTLS_X509_FMT_PEM);
@@ -244,7 +244,7 @@ enum status tls_keys_create(
         status = use_password(made, settings, err);
     } else if (
         settings->certfile == NULL || settings->keyfile == NULL || settings->cafile == NULL) {
-        status = ERR(err, INVALID, "a certificate needs its key and the authority's certificate");
+        status = ERR(err, INVALID, "a certificate requires its key and the CA certificate");
     } else {
         status = use_files(made, settings, err);
     }
@@ -369,7 +369,7 @@ enum status tls_create(struct tls_keys *keys, enum tls_side side, struct tls **t
     rc = open_session(made);
     if (rc != 0) {
         tls_destroy(made);
-        return gnutls_err(err, "set a TLS session up", rc);
+        return gnutls_err(err, "set up a TLS session", rc);
     }
     *tls = made;
     return STATUS_OK;
@@ -420,12 +420,13 @@ static enum status describe(const struct tls *tls, int rc, struct err *err)
 {
     if (tls->is_other_scope) {
         return ERR(
-            err, REFUSED, WORDS_PEER_IS_WRONG "cluster: it is of scope \"%s\", this node of \"%s\"",
+            err, REFUSED,
+            WORDS_PEER_IS_WRONG "cluster: its scope is \"%s\", but this node's is \"%s\"",
             tls->other_scope, scope_of(tls->keys->identity));
     }
     if (smells_of_password(tls, rc)) {
         return ERR(
-            err, REFUSED, WORDS_PEER_IS_WRONG "password, or not of scope \"%s\" (%s)",
+            err, REFUSED, WORDS_PEER_IS_WRONG "password, or its scope is not \"%s\" (%s)",
             scope_of(tls->keys->identity), gnutls_strerror(rc));
     }
     if (rc == GNUTLS_E_FATAL_ALERT_RECEIVED) {
