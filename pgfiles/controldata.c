@@ -7,7 +7,8 @@
 #include "base/assert.h"
 #include "base/text.h"
 
-#define ADVICE "; run it by hand, and check that postgresql.bin_dir has the version of the data"
+#define ADVICE \
+    "; run it manually, and check that postgresql.bin_dir matches the version of the data"
 
 #define VALUE_SIZE 128
 
@@ -197,7 +198,7 @@ enum status controldata_parse(const char *text, struct controldata *control, str
         return ERR(err, INVALID, "pg_controldata printed no system identifier" ADVICE);
     }
     if (!get_state(text, &control->state)) {
-        return ERR(err, INVALID, "pg_controldata printed no state that is known" ADVICE);
+        return ERR(err, INVALID, "pg_controldata printed no known cluster state" ADVICE);
     }
     for (size_t i = 0; i < ARRAY_SIZE(lsns); i++) {
         if (!get_lsn(text, lsns[i].label, lsns[i].lsn)) {
@@ -210,10 +211,11 @@ enum status controldata_parse(const char *text, struct controldata *control, str
         }
     }
     if (!get_switches(text, control)) {
-        return ERR(err, INVALID, "pg_controldata printed nothing about hints and checksums" ADVICE);
+        return ERR(
+            err, INVALID, "pg_controldata printed no wal_log_hints or checksum setting" ADVICE);
     }
     if (control->page_bytes < 512 || control->segment_bytes < control->page_bytes) {
-        return ERR(err, INVALID, "pg_controldata printed impossible sizes of WAL" ADVICE);
+        return ERR(err, INVALID, "pg_controldata printed invalid WAL sizes" ADVICE);
     }
     return STATUS_OK;
 }
