@@ -75,7 +75,7 @@ enum status raft_config_decode(
 
     *config = (struct raft_config){0};
     if (size < CONFIG_HEADER_BYTES || bytes[0] != CONFIG_VERSION || bytes[1] > RAFT_MEMBERS_MAX) {
-        return ERR(err, INVALID, "membership of an unknown form, %zu bytes", size);
+        return ERR(err, INVALID, "membership has an unknown format, %zu bytes", size);
     }
     config->term = get_u64(&bytes[2]);
     config->index = get_u64(&bytes[10]);
@@ -87,7 +87,7 @@ enum status raft_config_decode(
             return ERR(err, INVALID, "member %u of a membership is damaged", i);
         }
         if (raft_config_find(config, config->members[i].id) != NULL) {
-            return ERR(err, INVALID, "member %u of a membership is there twice", i);
+            return ERR(err, INVALID, "member %u of a membership is a duplicate", i);
         }
         config->count++;
         at += used;

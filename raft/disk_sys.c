@@ -51,7 +51,7 @@ enum status disk_reserve(int fd, uint64_t bytes, struct err *err)
     } while (rc == EINTR);
     /* ext4 keeps the blocks that it has got, and then nobody else has any. */
     if (rc != 0 && ftruncate(fd, (off_t)before) == -1) {
-        return sys_err(err, "give back a part of a reserve", errno);
+        return sys_err(err, "release reserved disk space", errno);
     }
     return rc == 0 ? STATUS_OK : sys_err(err, "reserve disk space", rc);
 }
@@ -130,7 +130,7 @@ enum status disk_lock(const char *dir, int *fd, struct err *err)
     if (*fd == -1) {
         status = sys_err(err, "create the lock file", errno);
     } else if (flock(*fd, LOCK_EX | LOCK_NB) == -1) {
-        status = errno == EWOULDBLOCK ? ERR(err, REFUSED, "another process uses it")
+        status = errno == EWOULDBLOCK ? ERR(err, REFUSED, "another process is using it")
                                       : sys_err(err, "lock the lock file", errno);
         disk_unlock(*fd);
         *fd = -1;
@@ -195,7 +195,7 @@ static enum status judge_signal(int number, struct err *err)
     case SIGABRT:
     case SIGXCPU: /* Reading comes to no end. */
         return ERR(
-            err, CORRUPT, "reading it ended the reader with signal %d (%s)", number,
+            err, CORRUPT, "the process that read it was terminated by signal %d (%s)", number,
             strsignal(number));
     case SIGALRM:
         return ERR(
@@ -203,8 +203,7 @@ static enum status judge_signal(int number, struct err *err)
     default:
         return ERR(
             err, IO,
-            "something ended the process that reads it, perhaps the kernel because memory was "
-            "short: signal %d (%s)",
+            "the process that read it was killed, perhaps by the OOM killer: signal %d (%s)",
             number, strsignal(number));
     }
 }
@@ -234,7 +233,8 @@ enum status disk_try_apart(void (*work)(void *), void *argument, struct err *err
         return judge_signal(WTERMSIG(how), err);
     }
     if (WEXITSTATUS(how) != 0) {
-        return ERR(err, CORRUPT, "reading it ended the reader with code %d", WEXITSTATUS(how));
+        return ERR(
+            err, CORRUPT, "the process that read it exited with status %d", WEXITSTATUS(how));
     }
     return STATUS_OK;
 }

@@ -100,7 +100,8 @@ static enum status write_over(
     if (written == -1 || fdatasync(fd) == -1) {
         return write_err(path, err);
     }
-    return written == MARK_BYTES ? STATUS_OK : ERR(err, IO, "file \"%s\" was cut short", path);
+    return written == MARK_BYTES ? STATUS_OK
+                                 : ERR(err, IO, "file \"%s\" was only partly written", path);
 }
 
 enum status mark_write(const char *dir, const struct raft_memory *mark, struct err *err)

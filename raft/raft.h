@@ -252,38 +252,38 @@ enum raft_proposal_result {
 
 /* Notes say what the core did and why. Logs, golden scenarios and the coverage of the simulator use
  * them. */
-#define RAFT_NOTE_MAP(X)                                                         \
-    X(NONE, "nothing")                                                           \
-    X(BECAME_FOLLOWER, "became follower")                                        \
-    X(STARTED_PREVOTE, "asks for pre-votes")                                     \
-    X(STARTED_VOTE, "asks for votes")                                            \
-    X(BECAME_LEADER, "became leader")                                            \
-    X(LOST_QUORUM, "steps down: a majority was silent")                          \
-    X(REFUSED_VOTE_LEADER_HEARD, "refuses a vote while a leader is heard")       \
-    X(REFUSED_VOTE_LOG, "refuses a vote to a shorter log")                       \
-    X(REFUSED_VOTE_GIVEN, "refuses a vote, because it has voted")                \
-    X(REFUSED_NOT_CHECKED, "does not vote before its log position is compared")  \
-    X(GRANTED_VOTE, "grants a vote")                                             \
-    X(TRUNCATED, "removes a conflicting tail")                                   \
-    X(INSTALLED_SNAPSHOT, "installs a snapshot")                                 \
-    X(KEPT_TAIL, "keeps the tail behind a snapshot")                             \
-    X(CONFIG_APPENDED, "membership appended")                                    \
-    X(CONFIG_ROLLED_BACK, "membership rolled back")                              \
-    X(CONFIG_COMMITTED, "membership committed")                                  \
-    X(TRANSFER_STARTED, "hands leadership over")                                 \
-    X(TRANSFER_ABORTED, "hand-over of leadership timed out")                     \
-    X(FORMED, "forms a new cluster")                                             \
-    X(JOINED, "joined a cluster")                                                \
-    X(FORMATION_DROPPED, "gives up its own formation for a cluster that exists") \
-    X(WRONG_CLUSTER, "message of another cluster")                               \
-    X(WRONG_INCARNATION, "message for or from another incarnation")              \
-    X(LEFT_OUT, "starts over: the cluster never decided to let it join")         \
-    X(AMNESIA, "its store shows less than it has acknowledged")                  \
-    X(POSITION_CHECKED, "log position compared with the others")                 \
-    X(SNAPSHOT_SENT, "sends a snapshot")                                         \
-    X(DISK_STALLED, "steps down: its disk does not answer")                      \
-    X(RECOVERED, "goes on alone, as a new cluster")                              \
-    X(RETIRED, "takes no part any more: its cluster went on without it")
+#define RAFT_NOTE_MAP(X)                                                        \
+    X(NONE, "nothing")                                                          \
+    X(BECAME_FOLLOWER, "became follower")                                       \
+    X(STARTED_PREVOTE, "requests pre-votes")                                    \
+    X(STARTED_VOTE, "requests votes")                                           \
+    X(BECAME_LEADER, "became leader")                                           \
+    X(LOST_QUORUM, "steps down: a majority was unreachable")                    \
+    X(REFUSED_VOTE_LEADER_HEARD, "refuses a vote while a leader is reachable")  \
+    X(REFUSED_VOTE_LOG, "refuses a vote to a shorter log")                      \
+    X(REFUSED_VOTE_GIVEN, "refuses a vote, because it already voted")           \
+    X(REFUSED_NOT_CHECKED, "does not vote before its log position is compared") \
+    X(GRANTED_VOTE, "grants a vote")                                            \
+    X(TRUNCATED, "removes a conflicting tail")                                  \
+    X(INSTALLED_SNAPSHOT, "installs a snapshot")                                \
+    X(KEPT_TAIL, "keeps the log entries after a snapshot")                      \
+    X(CONFIG_APPENDED, "membership appended")                                   \
+    X(CONFIG_ROLLED_BACK, "membership rolled back")                             \
+    X(CONFIG_COMMITTED, "membership committed")                                 \
+    X(TRANSFER_STARTED, "transfers leadership")                                 \
+    X(TRANSFER_ABORTED, "leadership transfer timed out")                        \
+    X(FORMED, "forms a new cluster")                                            \
+    X(JOINED, "joined a cluster")                                               \
+    X(FORMATION_DROPPED, "stops forming a cluster, because one already exists") \
+    X(WRONG_CLUSTER, "message from another cluster")                            \
+    X(WRONG_INCARNATION, "message for or from another incarnation")             \
+    X(LEFT_OUT, "starts over: the cluster never admitted it")                   \
+    X(AMNESIA, "its store is missing entries that it acknowledged")             \
+    X(POSITION_CHECKED, "log position compared with the others")                \
+    X(SNAPSHOT_SENT, "sends a snapshot")                                        \
+    X(DISK_STALLED, "steps down: its disk is not responding")                   \
+    X(RECOVERED, "continues alone, as a new cluster")                           \
+    X(RETIRED, "no longer participates: its cluster continued without it")
 
 enum raft_note_kind {
 #define X(code, text) RAFT_NOTE_##code,

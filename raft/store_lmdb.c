@@ -94,19 +94,19 @@ static enum status read_head(MDB_txn *txn, MDB_dbi meta, struct record_head *hea
     uint32_t version;
 
     if (rc == MDB_NOTFOUND) {
-        return ERR(err, NOT_FOUND, "the store has no head");
+        return ERR(err, NOT_FOUND, "the store has no header");
     }
     if (rc != 0) {
-        return lmdb_err(err, "read the head", rc);
+        return lmdb_err(err, "read the header", rc);
     }
     version = record_version(value.mv_data, value.mv_size);
     if (version != 0 && version != RECORD_VERSION) {
         return ERR(
-            err, INVALID, "it is of format %u, and this program knows %d only", version,
+            err, INVALID, "it has format %u, but this program supports only %d", version,
             RECORD_VERSION);
     }
     if (!record_get_head(value.mv_data, value.mv_size, head)) {
-        return ERR(err, CORRUPT, "the head is damaged");
+        return ERR(err, CORRUPT, "the header is damaged");
     }
     return STATUS_OK;
 }
@@ -153,7 +153,8 @@ static enum status read_snapshot(
     }
     if (snapshot->index < head->first_index - 1 || snapshot->index > head->last_index) {
         return ERR(
-            err, CORRUPT, "the snapshot at %" PRIu64 " does not meet the log", snapshot->index);
+            err, CORRUPT, "the snapshot at %" PRIu64 " is not contiguous with the log",
+            snapshot->index);
     }
     return STATUS_OK;
 }
@@ -173,8 +174,8 @@ static enum status verify_log(
     }
     if (stat.ms_entries != count) {
         return ERR(
-            err, CORRUPT, "the log has %zu entries, the head says %" PRIu64, stat.ms_entries,
-            count);
+            err, CORRUPT, "the log has %zu entries, but the header records %" PRIu64,
+            stat.ms_entries, count);
     }
     *data_bytes = 0;
     for (uint64_t i = 0; i < count; i++) {
@@ -195,7 +196,7 @@ static enum status verify_log(
         *data_bytes += record.entry.size_bytes;
     }
     if (chain != head->last_chain) {
-        return ERR(err, CORRUPT, "the log does not end as the head says");
+        return ERR(err, CORRUPT, "the end of the log does not match the header");
     }
     return STATUS_OK;
 }
@@ -321,7 +322,7 @@ enum status store_lmdb_load(struct store_lmdb *store, struct store_image **image
 
     *image = NULL;
     if (rc != 0) {
-        return lmdb_err(err, "begin to read the store", rc);
+        return lmdb_err(err, "start reading the store", rc);
     }
     status = load_in(txn, store, image, err);
     mdb_txn_abort(txn);
@@ -344,7 +345,7 @@ static enum status put_head(struct session *session, struct err *err)
 
     record_put_head(&session->head, bytes);
     rc = mdb_put(session->txn, session->meta, &key, &value, 0);
-    return rc == 0 ? STATUS_OK : lmdb_err(err, "store the head", rc);
+    return rc == 0 ? STATUS_OK : lmdb_err(err, "store the header", rc);
 }
 
 static enum status put_snapshot(
@@ -562,11 +563,11 @@ static enum status check_size(MDB_env *env, int fd, struct err *err)
         rc = mdb_env_stat(env, &stat);
     }
     if (rc != 0) {
-        return lmdb_err(err, "look at the store", rc);
+        return lmdb_err(err, "inspect the store", rc);
     }
     status = disk_size(fd, &bytes, err);
     if (status == STATUS_OK && bytes / stat.ms_psize <= info.me_last_pgno) {
-        status = ERR(err, CORRUPT, "the file has been cut off at %" PRIu64 " bytes", bytes);
+        status = ERR(err, CORRUPT, "the file is truncated at %" PRIu64 " bytes", bytes);
     }
     return status;
 }
@@ -582,7 +583,7 @@ static enum status open_env(
 
     if (rc != 0) {
         *env = NULL;
-        return lmdb_err(err, "set LMDB up", rc);
+        return lmdb_err(err, "set up LMDB", rc);
     }
     rc = mdb_env_set_mapsize(*env, map_bytes);
     if (rc == 0) {
@@ -640,10 +641,10 @@ static enum status make_head(struct store_lmdb *store, MDB_txn *txn, struct err 
         rc = mdb_stat(txn, store->meta, &meta_stat);
     }
     if (rc != 0) {
-        return lmdb_err(err, "look at the tables", rc);
+        return lmdb_err(err, "inspect the tables", rc);
     }
     if (log_stat.ms_entries > 0 || meta_stat.ms_entries > 0) {
-        return ERR(err, CORRUPT, "the store has entries but no head");
+        return ERR(err, CORRUPT, "the store has entries but no header");
     }
     status = put_head(&session, err);
     store->head = session.head;
@@ -695,7 +696,7 @@ static enum status settle(
     ASSERT(rc == 0); /* It refuses only NULL. */
     status = disk_reserve(fd, bytes, err);
     if (status != STATUS_OK && !created) {
-        log_warning("the raft store works without a reserve: %s", err->text);
+        log_warning("the Raft store is running without reserved disk space: %s", err->text);
         return STATUS_OK;
     }
     if (status != STATUS_OK || !created) {

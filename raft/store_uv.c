@@ -417,7 +417,8 @@ static void submit(struct store *store, const struct raft *raft, const struct ra
         self->stats.waiting_since_ms = job->submitted_ms;
     }
     if (self->stats.queued_bytes > STORE_QUEUE_BYTES_MAX && !self->failed) {
-        ERR(&self->err, FULL, "too much waits for the disk: %zu bytes", self->stats.queued_bytes);
+        ERR(&self->err, FULL, "too much data is waiting to be written: %zu bytes",
+            self->stats.queued_bytes);
         self->failed = true;
         wake_loop(self);
     }

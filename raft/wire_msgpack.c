@@ -485,7 +485,7 @@ static enum status check_message(
     }
     if (counts->seen_ids != message->seen_count) {
         return ERR(
-            err, INVALID, "the message names %u ids and %u indexes", counts->seen_ids,
+            err, INVALID, "the message has %u ids and %u indexes", counts->seen_ids,
             message->seen_count);
     }
     for (uint32_t i = 0; i < message->entry_count; i++) {
@@ -539,7 +539,7 @@ enum status wire_decode(
 
     *message = (struct raft_message){0};
     if (!packed_check(bytes, size, limits)) {
-        return ERR(err, INVALID, "the message is not msgpack, is cut off, or has too many parts");
+        return ERR(err, INVALID, "the message is not msgpack, is truncated, or has too many parts");
     }
     msgpack_unpacked_init(&unpacked);
     if (msgpack_unpack_next(&unpacked, (const char *)bytes, size, &at) != MSGPACK_UNPACK_SUCCESS) {
