@@ -1,6 +1,6 @@
-# Rules for Prometheus that raise an alarm when a cluster needs somebody. Adapt the limits to yours.
-# With the severity critical, writes or data are affected now. With warning, the next fault may
-# affect them. docs/monitoring.md has a paragraph for each alert.
+# Prometheus alerting rules for pgbaton. Adjust the thresholds to your needs. Severity critical
+# means that writes or data are affected now, and warning means that the next failure may affect
+# them. docs/monitoring.md describes each alert.
 groups:
   - name: pgbaton
     rules:
@@ -102,7 +102,7 @@ groups:
         annotations:
           summary: "{{ $labels.scope }}: {{ $labels.member }} has the finding {{ $labels.code }}. `pgbatonctl list` says what helps."
 
-      # This metric exists only if pgbackrest.conf names several repositories.
+      # This metric exists only if pgbackrest.conf defines several repositories.
       - alert: BackupRepositoryIsUnreachable
         expr: max by (scope, repository) (pgbaton_repository_up) == 0
         for: 15m
@@ -110,7 +110,7 @@ groups:
         annotations:
           summary: "{{ $labels.scope }}: {{ $labels.repository }} cannot be read, so WAL accumulates on the nodes. `pgbatonctl list` shows why, and its last backup."
 
-      # A failed test is a finding, for the rule above. This one is silent until a test has passed.
+      # A failed test is a finding, covered above. This rule is inactive until a test passes.
       - alert: RestoreTestIsOverdue
         expr: time() - (max by (scope) (pgbaton_backup_tested_timestamp_seconds) > 0) > 15 * 86400
         for: 5m

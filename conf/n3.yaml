@@ -1,5 +1,5 @@
-# Node 3 of 3. The other nodes have the same file, with their own name and addresses.
-# pgbaton.yaml has all keys with their defaults.
+# Node 3 of 3. The other nodes use the same file, with their own name and addresses.
+# pgbaton.yaml lists all keys with their defaults.
 scope: demo
 name: n3
 
@@ -17,9 +17,9 @@ raft:
   password: change-me-to-a-long-random-text # the same on every node
 
 bootstrap:
-  dcs: # the first settings of the whole cluster; later: pgbatonctl edit-config
-    synchronous_mode: quorum # a commit waits for a replica, and a failover loses none
-    ttl: 2 # a lost node is replaced within two seconds; without synchronous_mode, take 10
+  dcs: # the initial cluster-wide configuration; change it later with pgbatonctl edit-config
+    synchronous_mode: quorum # commits wait for a replica, so a failover does not lose them
+    ttl: 2 # a lost primary is replaced in about two seconds; without synchronous_mode, use 10
     postgresql:
       use_pg_rewind: true
       parameters:
