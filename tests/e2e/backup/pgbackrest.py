@@ -119,7 +119,7 @@ def test_with_archive_async_the_next_primary_sends_what_the_old_one_has_left(lab
     new = lab.nodes[lab.wait_for_another_primary(old)]
     lab.wait_for(lambda: all(lab.repository.has(name) for name in segments), f"{segments}")
     lab.wait_for(lambda: not any((new.data / "pg_wal/archive_status").glob("*.ready")), "no rest")
-    assert "the archive may lack" not in new.log.read_text()
+    assert "the archive may be missing" not in new.log.read_text()
     lab.start()
     lab.wait_until_healthy()
     for path, text in before.items():

@@ -119,8 +119,8 @@ def test_an_archive_that_goes_down_is_not_taken_for_one_that_has_the_files(lab):
     os.kill(lab.sql(lab.primary(), ARCHIVER)[0][0], signal.SIGHUP)  # It tries again at once.
     wait_until_archived(lab, f"{timeline}.history")
     before, log = count_offers(lab), lab.node(lab.wait_for_primary()).log
-    lab.wait_for(lambda: count_offers(lab) > before + 12 or f"refuses {segments[0]}" in log.read_text(),
-                 "more attempts")
+    lab.wait_for(lambda: count_offers(lab) > before + 12
+                 or f"rejects {segments[0]}" in log.read_text(), "more attempts")
     for block in blocks:
         block.unlink()
     wait_until_archived(lab, fill_segment(lab), *segments)
@@ -148,8 +148,8 @@ def test_restore_command_tells_half_a_file_from_one_that_the_archive_has(lab):
     for name in segments:
         (lab.dir / "archive" / name).chmod(0o644)
     (lab.dir / "down").unlink()
-    lab.wait_for(lambda: f"up to {segments[1]}: make a new backup" in lab.ctl("list").stdout, "it")
-    assert f"the archive has {segments[0]} already" in new.log.read_text()
+    lab.wait_for(lambda: f"up to {segments[1]}: take a new backup" in lab.ctl("list").stdout, "it")
+    assert f"the archive already has {segments[0]}" in new.log.read_text()
     assert not (new.data / "pg_wal" / "xlogtemp.pgbaton").exists()
     (lab.dir / "archive" / segments[1]).unlink()  # A replica that gets half a segment ends.
     back_up(lab, "first-backup")
@@ -164,7 +164,7 @@ def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_back
     (lab.nodes[primary].data / "pg_wal" / segments[0]).unlink()
     (lab.dir / "down").unlink()
     wait_until_archived(lab, fill_segment(lab), segments[1])
-    lab.wait_for(lambda: f"up to {segments[0]}: make a new backup" in lab.ctl("list").stdout, "it")
+    lab.wait_for(lambda: f"up to {segments[0]}: take a new backup" in lab.ctl("list").stdout, "it")
     lab.wait_for(lambda: segments[0] in (lab.nodes[primary].raft / "unarchived").read_text(), "the note")
     for name in lab.nodes.keys() - {old, primary}:
         lab.nodes[name].change_settings({"tags": {"nofailover": True}})

@@ -128,7 +128,7 @@ def test_a_stop_does_not_call_an_archive_again_that_has_hung(lab):
     hold_back_a_segment(lab, last)
     lab.sql(last, "SELECT pg_switch_wal()")
     lab.wait_while(lambda: lab.status(last, "/primary") == 200, 45, "a call that hangs")
-    lab.wait_for(lambda: "archive_command hangs, so see" in said(lab, last), "the finding")
+    lab.wait_for(lambda: "archive_command is hung; check" in said(lab, last), "the finding")
     lab.stop_daemon(last)
     (lab.nodes[last].home / "hang").unlink()
     assert "to archive: archive_command hangs" in said(lab, last) and CALL not in said(lab, last)

@@ -59,14 +59,14 @@ def test_what_would_not_work_is_refused_before_anything_changes(lab, repository)
     assert wait_for_finding(lab, "no_backup") == "note"
     log = lab.node(lab.primary()).log
     lab.wait_for(lambda: "INFO: the cluster archives no WAL" in log.read_text(), "the note's line")
-    assert "backups are off" in refusal(lab, "list")
-    assert "give an absolute path" in refusal(lab, "enable", "srv/backup")
-    assert "cannot be a stanza" in refusal(lab, "enable", path, "--stanza", "a;b")
-    assert "finds no directory" in refusal(lab, "enable", f"{path}/missing")
-    assert "may not write to" in refusal(lab, "enable", "/usr")
+    assert "backups are disabled" in refusal(lab, "list")
+    assert "specify an absolute path" in refusal(lab, "enable", "srv/backup")
+    assert "is not a valid stanza name" in refusal(lab, "enable", path, "--stanza", "a;b")
+    assert "cannot find the backup directory" in refusal(lab, "enable", f"{path}/missing")
+    assert "postgres cannot write to" in refusal(lab, "enable", "/usr")
     with kept(node.settings_file):
         node.change_settings({"postgresql": {"environment": {"PATH": str(node.home)}}})
-        assert "has no pgBackRest" in refusal(lab, "enable", path)
+        assert "pgBackRest is not installed" in refusal(lab, "enable", path)
     for line, words in [("archive_command = 'cp %p /elsewhere'", "is never overwritten"),
                         ("archive_mode = off", "archive_mode = off")]:
         with kept(node.data / "postgresql.base.conf") as file:
@@ -81,7 +81,7 @@ def test_nodes_with_a_repository_each_get_no_backups(lab):
         with kept(node.dir / "pgbackrest.conf") as file:
             file.write_text(f"[global]\nrepo1-path={node.home}/local\n")
             said = lab.ctl("backup", "enable", on=name).stdout
-        assert "Nothing has changed yet" in said and "not have the same repository" in said
+        assert "Nothing has changed yet" in said and "not share the same repository" in said
     assert section(lab) is None
 
 
@@ -105,7 +105,7 @@ def test_the_next_primary_makes_up_for_a_backup_that_a_failover_has_cut_off(lab,
     hangs = [node.home / "hang" for node in lab.nodes.values()]
     for file in hangs:
         file.write_text("archive-push")
-    assert "on already" in lab.ctl("backup", "enable", "--restart", on="n1").stdout
+    assert "already enabled" in lab.ctl("backup", "enable", "--restart", on="n1").stdout
     lab.wait_until_healthy()
     old = lab.primary()
     log = lab.nodes[old].home / "demo-backup.log"
@@ -123,7 +123,7 @@ def test_the_next_primary_makes_up_for_a_backup_that_a_failover_has_cut_off(lab,
 
 
 def test_a_backup_is_made_by_hand_on_the_primary(lab, repository):
-    assert f'on the node of "{lab.primary()}"' in refusal(lab, "now", on=lab.replicas()[0])
+    assert f'on node "{lab.primary()}"' in refusal(lab, "now", on=lab.replicas()[0])
     before = repository.labels()
     # The daemon holds the lock of pgBackRest for a moment after its own backup.
     lab.wait_for(lambda: lab.ctl("backup", "now", on=lab.primary(), check=False).returncode == 0,
@@ -144,7 +144,7 @@ def test_the_views_show_the_last_backup_and_the_oldest_one(lab, repository):
         metrics = lab.rest(replica, "/metrics")[1]
         return (f"pgbaton_backup_last_{labels} {last}\n" in metrics and
                 f"pgbaton_backup_restorable_since_{labels} {first}\n" in metrics and
-                f"is of {at}, and a restore can go back to {since}." in lab.ctl("list").stdout)
+                f"is from {at}, and a restore can go back to {since}." in lab.ctl("list").stdout)
 
     lab.wait_for(are_right, "both times in the metrics and in list")
     wait_for_no_warning(lab)
@@ -182,7 +182,7 @@ def test_the_stanza_of_another_cluster_is_left_alone(lab, repository):
     lab.run_program("n1", "initdb", "--no-sync", "-D", node.home / "other")
     other.run(f"--pg1-path={node.home}/other", f"--lock-path={node.home}/other",
               "--log-level-file=off", "--no-online", "stanza-create")
-    assert "that of another cluster" in refusal(lab, "enable", str(other.path))
+    assert "belongs to another cluster" in refusal(lab, "enable", str(other.path))
     before = other.info()
     lab.patch_config({"auto_backup": {"directory": str(other.path), "require_mark": None}})
     wait_for_finding(lab, "backup_stanza_foreign", *lab.nodes)

@@ -105,7 +105,7 @@ def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
         gone.touch()
         if fault is Lab.kill_node:  # Here it hangs before the fault.
             lab.sql(old, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
-            lab.wait_for(lambda: "restore_command hangs" in lab.ctl("list").stdout, "the advice")
+            lab.wait_for(lambda: "restore_command is hung" in lab.ctl("list").stdout, "the advice")
         fault(lab, old)
         lab.wait_for(lambda: lab.primary() and lab.epoch() > epoch, "the next primary")
 
@@ -117,7 +117,7 @@ def test_a_slow_recovery_end_command_is_not_taken_for_a_restore_command():
         lab.wait_until_healthy()
         old, new, epoch = lab.primary(), lab.replicas()[0], lab.epoch()
         lab.ctl("switchover", "--leader", old, "--candidate", new, "--force", check=False)
-        assert "restore_command hangs" not in lab.node(new).log.read_text()
+        assert "restore_command is hung" not in lab.node(new).log.read_text()
         assert (lab.wait_for_primary(), lab.epoch()) == (new, epoch + 1)
 
 

@@ -100,7 +100,7 @@ def test_a_full_backup_says_what_will_expire(lab):
     lab.patch_config({"auto_backup": {"keep": 2, "keep_days": None}})
     said = back_up(lab, "--full").stdout
     assert f"{first} expires with the next" in said and said.count("expires with") == 1
-    assert "Restores then go back to 2" in said and "keep_days" in said
+    assert "The earliest restore point will then be 2" in said and "keep_days" in said
     assert first in lab.repository.labels()
     lab.patch_config({"auto_backup": {"keep_days": 7}})
 
@@ -124,7 +124,7 @@ def test_a_backup_by_hand_gives_up_on_an_archiver_that_only_reports_success(lab,
     lab.patch_config({"pause": True})  # So the daemon makes no backup for the gap meanwhile.
     with before_calls(lab, "*archive-push*", "exit 0"):
         done = back_up(lab)
-    assert done.returncode == 1 and "waits for its WAL in vain" in done.stderr, done
+    assert done.returncode == 1 and "is missing from the repository" in done.stderr, done
     assert back_up(lab).returncode == 0
     lab.patch_config({"pause": None})
 

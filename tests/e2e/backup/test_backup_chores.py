@@ -114,7 +114,7 @@ def test_a_stanza_without_archive_info_names_a_way_on_that_works(lab):
         file.unlink()
     look(lab)
     words = remedy(lab, "backup_stanza_broken")
-    assert "Restores work" not in lab.ctl("list").stdout
+    assert "You can restore to any time" not in lab.ctl("list").stdout
     lab.ctl(*words, on="n1")
     lab.repository.stanza = "NEW"
     lab.wait_for(lab.repository.labels, "a backup in the new stanza")

@@ -26,7 +26,7 @@ def test_another_backup_that_has_the_lock_is_named_as_the_cause():
                 return lab.ctl("backup", "now", on="n1", check=False).stderr
 
         said = lab.wait_for(refusal, "a refusal")
-        assert "at work on this stanza already" in said and "primary was stopped" not in said
+        assert "already working on this stanza" in said and "primary stopped" not in said
 
 
 @pytest.mark.long

@@ -91,7 +91,7 @@ def test_the_cluster_knows_its_backups_if_they_were_off_for_the_upgrade(monkeypa
             assert "Nothing has changed yet" in enable(name).stdout
         assert makers() == [first]
         said = enable(lab.primary()).stdout
-        assert "has taken over its backups" in said and "backups are on" in said, said
+        assert "took over its backups" in said and "backups are enabled" in said, said
         own = lab.rest(lab.primary(), "/state")[1]["raft"]["cluster_id"][:8]
         assert makers()[0] == own != first
         lab.ctl("restart", "demo", "--pending", "--force")

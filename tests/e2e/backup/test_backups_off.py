@@ -28,10 +28,10 @@ def test_wal_waits_only_while_there_is_room_and_only_after_our_own_command():
         segments = [lab.sql(None, SWITCH)[0][1] for _ in range(3)]
         ready = node.data / f"pg_wal/archive_status/{segments[0]}.ready"
         release.replace_daemon(lab, "n1")
-        wait_for_list("backups are off")
+        wait_for_list("backups are disabled")
 
         lab.patch_config({"postgresql": {"parameters": {"archive_command": ""}}})  # A pause.
-        wait_for_list("backups are off", is_there=False)
+        wait_for_list("backups are disabled", is_there=False)
         assert ready.exists()
 
         lab.patch_config({"postgresql": {"parameters": {"archive_command": None}}})
@@ -40,5 +40,5 @@ def test_wal_waits_only_while_there_is_room_and_only_after_our_own_command():
         lab.wait_for(lambda: not ready.exists(), "the release of the WAL")
         (node.home / "ballast").unlink()
         lab.patch_config({"auto_backup": section})
-        wait_for_list("a new backup follows by itself")
-        wait_for_list("given up unarchived", is_there=False)
+        wait_for_list("a new backup starts automatically")
+        wait_for_list("dropped before it was archived", is_there=False)

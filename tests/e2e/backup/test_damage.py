@@ -37,7 +37,7 @@ def test_each_view_shows_the_window_and_the_verification(lab):
     assert window["from"] == promise(lab)["restorable_since"]
     for words in (["list"], ["backup", "list"]):
         said = lab.ctl(*words, on="n1").stdout
-        assert f"Restores work from {window['from']} to the end of the archive" in said
+        assert f"restore to any time from {window['from']} to the end of the archive" in said
         assert f"was verified at {verified}." in said
     start = int(datetime.datetime.fromisoformat(window["from"]).timestamp())
     metrics = lab.rest("n1", "/metrics")[1].replace('{scope="demo",name="n1"}', "")
@@ -61,7 +61,8 @@ def test_a_file_that_root_has_left_is_named(lab):
         return "[backup_repository_fails]" in told and told
 
     said = lab.wait_for(refusal, "a refusal that repeats the finding")
-    assert "list` says of n1: pgBackRest cannot read" in said and "primary was stopped" not in said
+    assert "list` reports for n1: a backup repository is unavailable" in said
+    assert "primary stopped" not in said
     for file in files:
         own_by_postgres(file)
     look(lab)
@@ -73,7 +74,7 @@ def test_backup_now_names_a_share_that_is_closed(lab):
     def refusal():
         """The daemon may hold pgBackRest's lock for a moment."""
         said = lab.ctl("backup", "now", on="n1", check=False).stderr
-        return "at work on this stanza" not in said and said
+        return "working on this stanza" not in said and said
 
     mode = lab.repository.path.stat().st_mode
     lab.repository.path.chmod(0)
@@ -81,7 +82,7 @@ def test_backup_now_names_a_share_that_is_closed(lab):
         said = lab.wait_for(refusal, "a refusal")
     finally:
         lab.repository.path.chmod(mode)
-    assert f"chmod u+rwx {lab.repository.path}" in said and "primary was stopped" not in said, said
+    assert f"chmod u+rwx {lab.repository.path}" in said and "primary stopped" not in said, said
     wait_for_calm(lab)
 
 
@@ -111,12 +112,13 @@ def test_a_cut_file_is_found_told_and_repaired(lab):
     os.truncate(lab.repository.path / "backup/demo" / first / "bundle/1", 0)
     done = lab.ctl("backup", "verify", on="n1", check=False)
     assert done.returncode == 1
-    assert "No restore works" in done.stdout
+    assert "No restore is possible" in done.stdout
     assert first in wait_for_warning(lab, "backup_damaged")
     lab.patch_config({"pause": None})
     [window] = wait_for_windows(lab, 1)
     listing = ("backup", "list", "--stanza", "demo", "--repository", str(lab.repository.path))
-    lab.wait_for(lambda: f"damaged or lost: {first}" in lab.ctl(*listing).stdout, "the stored note")
+    lab.wait_for(lambda: f"damaged or missing: {first}" in lab.ctl(*listing).stdout,
+                 "the stored note")
     assert len(fulls(lab)) == 2
     assert window["from"] > promise(lab)["restorable_since"]
     lab.wait_for(lambda: heard.exists() and "backup_damaged" in heard.read_text(), "on_event")

@@ -49,7 +49,8 @@ def test_removed_wal_of_the_other_site_holds_up_no_demotion_to_an_archive(life):
         (node.data / "pg_wal" / segment).unlink()
     give_the_writes_to_the_other_site(lab)
     primary = lab.node(lab.wait_for_primary())
-    lab.wait_for(lambda: f"the archive may lack {segment}" in primary.log.read_text(), "the gap")
+    lab.wait_for(lambda: f"the archive may be missing {segment}" in primary.log.read_text(),
+                 "the gap")
     lab.ctl("demote-cluster", "--force", "--restore-command",
             f"pgbackrest --stanza={FAR} --repo1-path={BACKUP} --pg1-path=$PWD archive-get %f %p")
     assert "would lose commits" not in primary.log.read_text()

@@ -114,8 +114,8 @@ def test_the_primary_takes_three_times_its_disk_and_a_restore_works_afterwards(l
     before = lab.wait_for(lambda: windows.promise(lab).get("windows"), "the windows")
     with away(lab):
         write_segments(lab, primary, 3 * SEGMENTS + 2)
-        assert "was given up unarchived" in told(lab)
-        cause = "archive_command hangs" if away is hanging else "archive_command fails"
+        assert "was dropped before it was archived" in told(lab)
+        cause = "archive_command is hung" if away is hanging else "archive_command is failing"
         lab.wait_for(lambda: cause in told(lab), cause)
     assert lab.nodes[primary].postmaster() == postmaster
     archive_a_segment(lab, lab.repository)
@@ -125,7 +125,7 @@ def test_the_primary_takes_three_times_its_disk_and_a_restore_works_afterwards(l
         return lab.repository.labels() != backups
 
     lab.wait_for(has_new_backup, "a backup by itself")
-    lab.wait_for(lambda: "given up" not in told(lab), "the end of the warning")
+    lab.wait_for(lambda: "dropped before it" not in told(lab), "the end of the warning")
     windows.wait_for_windows(lab, len(before) + 1)
     assert "damaged" not in told(lab)
     assert_a_restore_has_every_row(lab)
@@ -133,7 +133,7 @@ def test_the_primary_takes_three_times_its_disk_and_a_restore_works_afterwards(l
 
 def give_wal_up(lab, primary):
     for _ in range(3 * SEGMENTS):
-        if "was given up unarchived" in told(lab):
+        if "was dropped before it was archived" in told(lab):
             return
         write_segments(lab, primary, 1)
     pytest.fail("no WAL was given up")
@@ -141,7 +141,7 @@ def give_wal_up(lab, primary):
 
 def wait_for_the_end_of_the_gap(lab):
     archive_a_segment(lab, lab.repository)
-    lab.wait_for(lambda: "given up" not in told(lab), "the backup that ends the gap")
+    lab.wait_for(lambda: "dropped before it" not in told(lab), "the backup that ends the gap")
 
 
 def test_a_backup_whose_wal_is_given_up_does_not_block_the_next_one(lab):
@@ -157,7 +157,7 @@ def test_a_backup_whose_wal_is_given_up_does_not_block_the_next_one(lab):
     finally:
         hang.unlink()
     wait_for_the_end_of_the_gap(lab)
-    assert "the backup is broken off, because WAL" in lab.nodes[primary].log.read_text()
+    assert "the backup is aborted, because WAL" in lab.nodes[primary].log.read_text()
 
 
 def test_a_restore_test_says_how_far_it_came_if_wal_was_given_up(lab):
@@ -171,23 +171,23 @@ def test_a_restore_test_says_how_far_it_came_if_wal_was_given_up(lab):
         give_wal_up(lab, primary)
         said = lab.ctl("backup", "test", "--scratch", str(scratch), on=lab.replicas()[0]).stdout
     wait_for_the_end_of_the_gap(lab)
-    assert "the restore works" not in said
-    assert "no restore reaches the present" in said and "[wal_given_up]" in said
-    commit = re.search(r"the restored data is that of \S+?.(\d\d:\d\d:\d\d)", said)
-    assert re.search(rf"came as far as the commit of \S+T\d\d{commit[1][2:]}", said), said
+    assert "the restore worked" not in said
+    assert "you cannot restore past that gap" in said and "[wal_given_up]" in said
+    commit = re.search(r"the restored data is from \S+?.(\d\d:\d\d:\d\d)", said)
+    assert re.search(rf"the restore reached the commit at \S+T\d\d{commit[1][2:]}", said), said
 
 
 def test_the_slot_of_a_dead_member_is_named_and_with_the_key_crashes_nothing(lab):
     primary, (replica, dead) = lab.primary(), lab.replicas()
     postmasters = [lab.nodes[name].postmaster() for name in (primary, replica)]
-    named = f'the slot "{dead}" keeps it for a member that is down'
+    named = f'the slot "{dead}" retains it for a member that is down'
     lab.patch_config({"auto_backup": {"allow_gap": False}})
     lab.kill_node(dead)
     with refusing(lab):
         while shutil.disk_usage(lab.nodes[primary].home).free > 120 << 20:
             write_segments(lab, primary, 1, standbys=1)
         lab.wait_for(lambda: told(lab).count(named) == 2, "the finding of both servers")
-        assert "gives up the WAL" not in lab.nodes[primary].log.read_text()
+        assert "releases the WAL" not in lab.nodes[primary].log.read_text()
         lab.ctl("edit-config", "--force", "-s", "auto_backup.allow_gap=true")
         for name in (primary, replica):
             lab.wait_for(lambda at=name: lab.rest(at, "/config")[1]["auto_backup"]["allow_gap"],
@@ -195,8 +195,8 @@ def test_the_slot_of_a_dead_member_is_named_and_with_the_key_crashes_nothing(lab
         write_segments(lab, primary, 2 * SEGMENTS, standbys=1)
     assert [lab.nodes[name].postmaster() for name in (primary, replica)] == postmasters
     for name in (primary, replica):
-        assert "gives up the WAL" in lab.nodes[name].log.read_text()
-        assert "segments of WAL are removed" not in lab.nodes[name].log.read_text()
+        assert "releases the WAL" in lab.nodes[name].log.read_text()
+        assert "WAL segments are removed" not in lab.nodes[name].log.read_text()
     wait_for_the_end_of_the_gap(lab)
     lab.start(dead)
     lab.wait_for(lambda: not lab.ctl("reinit", "demo", dead, "--force", check=False).returncode,
@@ -209,7 +209,7 @@ def test_a_slot_that_keeps_the_wal_is_named_and_nothing_is_given_up(lab):
     lab.patch_config({"ignore_slots": [{"name": "forgotten"}]})
     lab.sql(primary, "SELECT pg_create_physical_replication_slot('forgotten', true)")
     with refusing(lab):
-        while 'the slot "forgotten" keeps that WAL too' not in told(lab):
+        while 'the slot "forgotten" also retains that WAL' not in told(lab):
             assert len(segments) < SEGMENTS
             segments += write_segments(lab, primary, 1)
     assert_all_arrive(lab, segments)
@@ -224,10 +224,10 @@ def test_without_the_key_no_wal_is_lost_and_full_disks_name_the_way_out(lab):
     with refusing(lab):
         segments = write_segments(lab, first, 12)
         for _ in range(20 * SEGMENTS):
-            if told(lab).count("old WAL fills its disk") >= 2 and not lab.primary():
+            if told(lab).count("its disk is full of old WAL") >= 2 and not lab.primary():
                 break
             lab.try_sql(None, "SELECT pg_create_restore_point('x'), pg_switch_wal()")
-            lab.wait_while(lambda: "given up" not in told(lab), 0.3, "no gap")
+            lab.wait_while(lambda: "dropped before it" not in told(lab), 0.3, "no gap")
         assert remedy in told(lab) and not lab.primary(), told(lab)
     for segment in segments:
         lab.wait_for(lambda name=segment: lab.repository.has(name), segment)

@@ -45,7 +45,7 @@ def share_without_links(machine):
 
 def test_setup_names_a_share_without_links(machine, linkless):
     configure(machine)
-    assert "put repo1-type=cifs" in run(machine, 1, *SETUP, linkless)
+    assert "set repo1-type=cifs" in run(machine, 1, *SETUP, linkless)
     ways = ["repo1-type=cifs"]
     if "--repo-symlink" in run(machine, 0, "pgbackrest", "help", "backup"):
         ways.append("repo1-symlink=n")
@@ -62,21 +62,22 @@ def test_setup_beside_old_backups_names_the_way_back_and_a_wrong_passphrase(mach
         f"--pg1-path={data}", "--no-online", "stanza-create")
     assert "--from-backup" in run(machine, 1, *SETUP, share)
     configure(machine, "repo1-cipher-type=aes-256-cbc", "repo1-cipher-pass=wrong")
-    assert "cannot be decrypted; give repo1-cipher-pass" in run(machine, 1, *SETUP, share)
+    assert "cannot be decrypted; set repo1-cipher-pass" in run(machine, 1, *SETUP, share)
 
 
 def test_the_retention_of_the_user_is_not_overridden_in_silence(machine):
     configure(machine, "repo1-retention-full=30", "repo1-retention-full-type=time")
-    assert "as repo1-retention-full=30" in run(machine, 0, *SETUP, make_share(machine, "first"))
+    said = run(machine, 0, *SETUP, make_share(machine, "first"))
+    assert "according to repo1-retention-full=30" in said
     settings = yaml.safe_load((machine.root / SETTINGS).read_text())
     assert not {"keep", "keep_days"} & set(settings["bootstrap"]["dcs"]["auto_backup"])
     wait_for(lambda: machine.run(*ENABLE)[0] == 0, "a node that serves")
-    assert "as pgbackrest.conf says" in run(machine, 0, *ENABLE, make_share(machine, "second"))
+    assert "according to pgbackrest.conf" in run(machine, 0, *ENABLE, make_share(machine, "second"))
     assert "keep" not in run(machine, 0, "pgbatonctl", "show-config")
     run(machine, 0, "pgbatonctl", "edit-config", "--force",
         "-s", "auto_backup.keep=3", "-s", "auto_backup.verify=false")
     said = run(machine, 0, *ENABLE, make_share(machine, "third"))
-    assert "and not repo1-retention-full=30" in said and "repo2" not in said
+    assert "overrides repo1-retention-full=30" in said and "repo2" not in said
     section = yaml.safe_load(run(machine, 0, "pgbatonctl", "show-config"))["auto_backup"]
     assert (section["keep"], section["keep_days"], section["verify"]) == (3, 7, False)
     run(machine, 0, *said.split("`")[1].split(), "--force")
@@ -84,7 +85,7 @@ def test_the_retention_of_the_user_is_not_overridden_in_silence(machine):
 
 
 def test_backup_enable_names_a_share_without_links_and_a_second_repository(machine, linkless):
-    assert "put repo1-type=cifs" in run(machine, 1, *ENABLE, linkless)
+    assert "set repo1-type=cifs" in run(machine, 1, *ENABLE, linkless)
     configure(machine, f"repo2-path={make_share(machine, 'other')}")
     said = run(machine, 0, *ENABLE)
     assert "backup enable repo2" in said and "repo3" not in said

@@ -106,7 +106,7 @@ def test_the_gap_of_an_absent_share_and_a_power_cut_stays_in_view(lab):
     lab.recover()
     again = wait_for_windows(lab, 2)
     assert (again[0], again[1]["from"]) == (first, second["from"])
-    line = f"After a gap they work from {second['from']}"
+    line = f"After a gap, you can restore to any time from {second['from']}"
     lab.wait_for(lambda: line in lab.ctl("list", on=lab.replicas()[0]).stdout, "the gap in list")
     assert not promise(lab)["damaged"]
     assert [one["type"] for one in lab.repository.backups()].count("full") == 1

@@ -14,9 +14,9 @@ from switchover import switch_over
 
 DCS = release.DCS
 
-PAUSES = "the archiver pauses for the stop"
-GAVE_UP = "hangs while it sends or archives WAL"
-ALONE = "because no other node has taken over"
+PAUSES = "the archiver pauses for the shutdown"
+GAVE_UP = "hangs while sending or archiving WAL"
+ALONE = "because no other node took over"
 
 needs_15 = pytest.mark.skipif(own_major() < 15, reason="a stopped daemon waits for the archive")
 
@@ -85,7 +85,7 @@ def assert_a_restore_has_every_row(lab):
     lab.run_program(node.name, "pg_ctl", "-D", str(copy), "-m", "immediate", "stop")
     shutil.rmtree(copy)
     assert found == [(count,)]
-    assert not any("the archive may lack" in said(lab, name) for name in lab.nodes)
+    assert not any("the archive may be missing" in said(lab, name) for name in lab.nodes)
 
 
 def test_a_switchover_and_a_restart_end_while_the_last_segment_is_held_back(lab):
@@ -244,5 +244,5 @@ def test_a_last_segment_that_the_archive_refuses_is_a_gap_and_stops_no_archiver(
     shutil.copyfile(node.data / "pg_wal" / segment, other)
     lab.repository.run("archive-push", str(other))
     _, new = hand_over(lab)
-    lab.wait_for(lambda: f"the archive may lack {segment}" in said(lab, new), "the gap")
+    lab.wait_for(lambda: f"the archive may be missing {segment}" in said(lab, new), "the gap")
     archive_a_segment(lab, lab.repository)

@@ -53,10 +53,10 @@ def test_only_the_folders_from_the_backup_to_the_target_are_listed(machine):
 def test_a_folder_that_is_gone_is_a_gap(machine):
     shutil.rmtree(machine.archive / "0000000100000001")
     status, said = machine.run(*CHECK, "1/5000000")
-    assert status == 1 and "a gap begins with the segment 000000010000000100000000" in said, said
+    assert status == 1 and "a gap that starts at segment 000000010000000100000000" in said, said
     shutil.rmtree(machine.archive / "0000000100000002")
     status, said = machine.run(*CHECK, "1/5000000")
-    assert status == 1 and "a gap begins" in said, said
+    assert status == 1 and "a gap that starts" in said, said
 
 
 @pytest.mark.long

@@ -55,7 +55,7 @@ def ctl_when_unlocked(lab, *words):
     """The daemon may have the lock of pgBackRest."""
     def ended():
         done = lab.ctl(*words, on="n1", check=False)
-        return done if "[050]" not in done.stderr and "at work" not in done.stderr else None
+        return done if "[050]" not in done.stderr and "already working" not in done.stderr else None
 
     return lab.wait_for(ended, " ".join(words))
 
@@ -78,7 +78,7 @@ def last_mark_in_a_copy(lab, *options):
     copy = lab.scratch / "copy"
     done = lab.ctl("restore", "--to", "latest", "--into", str(copy), "--port", "15432", *options,
                    on="n1")
-    assert "may lack the newest WAL" not in done.stdout, done.stdout
+    assert "newest WAL may be missing" not in done.stdout, done.stdout
     said = subprocess.check_output(
         [*AS_POSTGRES, POSTGRES_PROGRAMS / "psql", "-XAt", "-h", copy, "-p", "15432", "-c",
          "SELECT max(n) FROM marks"], text=True, cwd="/")

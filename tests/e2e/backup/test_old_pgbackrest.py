@@ -64,7 +64,7 @@ def test_a_machine_that_is_no_node_finds_the_size_of_a_segment():
         make_old(machine.programs, machine.root / "refuses")
         said = restore(machine, "--check", "--to", lsn, "--into", COPY,
                        "--stanza", "ha", "--repository", shipped.BACKUP)
-        assert "It takes the backup" in said
+        assert "The restore uses backup" in said
 
 
 def make_places(lab):
@@ -128,23 +128,23 @@ def test_a_copy_begins_before_its_lsn_and_has_its_own_tablespace(lab):
 
 def test_a_backup_counts_only_if_a_restore_can_read_it(lab):
     labels = lab.repository.labels()
-    look_again(lab, "Restores work")
+    look_again(lab, "You can restore to any time")
     lab.refuses.write_text("31")
     try:
-        assert "the test refuses this" in look_again(lab, "No restore works")
+        assert "the test refuses this" in look_again(lab, "No restore is possible")
         said = restore(lab.machine, "--to", "latest", "--into", COPY, status=1)
         assert f"the backup {labels[-1]} cannot be read" in said and "the test refuses" in said
     finally:
         lab.refuses.unlink()
-    assert "damaged" not in look_again(lab, "Restores work")
+    assert "damaged" not in look_again(lab, "You can restore to any time")
     assert lab.repository.labels() == labels
 
 
 def test_a_repository_that_is_away_makes_no_backup_unreadable(lab):
-    look_again(lab, "Restores work")
+    look_again(lab, "You can restore to any time")
     lab.refuses.write_text("49")
     try:
-        assert "Restores work" in look_again(lab, "the test refuses this")
+        assert "You can restore to any time" in look_again(lab, "the test refuses this")
     finally:
         lab.refuses.unlink()
 
@@ -154,10 +154,11 @@ def test_the_windows_begin_with_the_oldest_backup_that_can_be_read(lab):
         return [window["from"] for window in promise(lab).get("windows", [])][:1]
 
     def is_noted():
-        return f"no restore can read the backup {oldest}" in lab.ctl("check", check=False).stdout
+        said = lab.ctl("check", check=False).stdout
+        return f"the backup {oldest} cannot be read for a restore" in said
 
     oldest = lab.repository.labels()[0]
-    look_again(lab, "Restores work")
+    look_again(lab, "You can restore to any time")
     lab.wait_for(lambda: not is_noted(), "the end of what the tests before have caused")
     before = beginning()
     with without(lab, oldest, "backup.manifest", "backup.manifest.copy"):
@@ -172,7 +173,7 @@ def test_the_copy_of_a_manifest_and_then_an_older_backup_take_its_place(lab):
     newest = lab.repository.labels()[-1]
     with without(lab, newest, "backup.manifest"):
         with copy(lab.machine, "latest") as said:
-            assert f"It takes the backup {newest}" in said
+            assert f"The restore uses backup {newest}" in said
         with without(lab, newest, "backup.manifest.copy"):
             with copy(lab.machine, "latest") as said:
                 assert f"the backup {newest} cannot be read" in said
@@ -191,12 +192,12 @@ def test_one_database_and_the_drops_come_to_a_machine_that_is_no_node(lab):
     assert ODD in [drop.database for drop in drops(said)], said
     for database in (ODD, "postgres"):
         with copy(spare, "latest", "--database", database, *ELSEWHERE) as said:
-            assert re.search(r"it fetches \d+ MB", said) and total(spare) == 1 + 2 + 3
+            assert re.search(r"the restore fetches \d+ MB", said) and total(spare) == 1 + 2 + 3
 
 
 @pytest.mark.long
 def test_the_restore_test_passes(lab):
-    assert "the restore works" in run(lab.machine, "pgbatonctl", "backup", "test")
+    assert "the restore worked" in run(lab.machine, "pgbatonctl", "backup", "test")
 
 
 @pytest.mark.long

@@ -101,7 +101,7 @@ def test_a_dropped_partitioned_table_comes_back_by_the_manual(lab, node):
     said = shell(node, find)
     found = [drop for drop in drops(said) if drop.database in ("shop", "other")]
     assert [drop[:2] for drop in found] == [("shop", "4"), ("other", "2")], said
-    assert "VACUUM FULL" in said and "reach back only to" in said
+    assert "VACUUM FULL" in said and "go back only to" in said
 
     said = shell(node, fetch.replace("0/5000060", found[0].lsn))
     whole, part = map(int, re.findall(r"(\d+) MB", said)[:2])
@@ -121,13 +121,13 @@ def test_wrong_options_are_named(node):
     for words, error in [
         (("--list-drops",), "--list-drops and --since together"),
         (("--list-drops", "--since", "latest"), '--since: "latest" is not a time'),
-        (("--list-drops", "--since", "2099-01-01 00:00+00"), "--since: no archive has"),
+        (("--list-drops", "--since", "2099-01-01 00:00+00"), "--since: no archive can contain"),
         (("--list-drops", "--since", "2020-01-01", "03:00"), "in quotes"),
         (("--to", "latest", "--database", "shop"), "only for a copy"),
         ((*into, "--database", ""), "1 to 63 bytes"),
-        ((*into, "--database", "shop", "--database", "other"), "give one database"),
+        ((*into, "--database", "shop", "--database", "other"), "specify one database"),
         ((*into, "--st", "a/b"), "--stanza:"),
-        (("--do",), "no restore has kept data"),
+        (("--do",), "no data kept from a restore"),
     ]:
         assert error in restore(node, *words, status=1)
     assert "is ambiguous" in restore(node, "--d", status=2)
@@ -138,14 +138,14 @@ def test_an_unknown_database_is_named_and_leaves_nothing(spare):
     said = restore(spare, "--to", "latest", "--into", COPY, "--database", "shpo", *ELSEWHERE,
                    status=1)
     assert said.index('no database "shpo"') < said.index("Restoring")
-    assert "There were: other, postgres, shop" in said
+    assert "The databases were: other, postgres, shop" in said
     assert calls(spare).count("--db-exclude=") == 2 and not (spare.root / COPY[1:]).exists()
 
 
 def test_a_machine_that_is_no_node_reads_each_segment_once(lab, spare):
     names = write_segments(lab, 8)
     with copy(spare, "latest", "--database", "postgres", *ELSEWHERE) as said:
-        assert has_all_marks(lab, spare) and "file by file" not in said
+        assert has_all_marks(lab, spare) and "one file at a time" not in said
     assert [calls(spare).count(name) for name in names[:-1]] == [1] * 7
 
 
@@ -154,7 +154,7 @@ def test_a_replay_goes_on_if_each_batch_fails(lab, spare):
     write_segments(lab, 8)
     watch_calls(spare, "exit 48")
     with copy(spare, "latest", *ELSEWHERE) as said:
-        assert has_all_marks(lab, spare) and said.count("file by file") == 1
+        assert has_all_marks(lab, spare) and said.count("one file at a time") == 1
     assert f"--lock-path={COPY}/pg_wal/" in calls(spare)
 
 
@@ -191,7 +191,7 @@ def test_the_list_skips_early_wal_and_crosses_a_switchover(lab, node, spare):
     assert_no_scratch_is_left(spare)
     assert drops(restore(node, "--list-drops", "--since", since)) == found
     with copy(spare, "latest", *ELSEWHERE) as said:
-        assert has_all_marks(lab, spare) and "file by file" not in said
+        assert has_all_marks(lab, spare) and "one file at a time" not in said
 
 
 @pytest.mark.long
@@ -204,7 +204,7 @@ def test_wal_that_waits_for_the_archive_fails_the_list_and_is_no_damage(lab, nod
         said = restore(node, "--list-drops", "--since", since, status=1)
     finally:
         folder.chmod(0o750)
-    assert "still waits for the archive" in said and "damage" not in said
+    assert "WAL is not archived yet" in said and "damage" not in said
 
 
 @pytest.mark.long
@@ -233,7 +233,8 @@ def test_a_younger_database_takes_all_and_a_dropped_one_comes_back(lab, node):
     for name, fetches in (("young", 1), ("other", 2)):
         lab.sql(None, f"CREATE DATABASE {name} TEMPLATE shop")
         with copy(node, "latest", "--database", name) as said:
-            assert "takes all databases" in said and said.count("Restoring the") == fetches
+            assert re.search("(includes|restarts with) all databases", said)
+            assert said.count("Restoring the") == fetches
             assert ask_copy(node, name, PARTITIONS) == ask_copy(node, "shop", PARTITIONS) == rows
     [drop] = drops(restore(node, "--list-drops", "--since", since))
     assert drop[:2] == ("other", "all")
@@ -273,4 +274,4 @@ def test_a_machine_that_is_no_node_stops_before_a_new_tablespace(lab, spare):
     with copy(spare, moment, *ELSEWHERE) as said:
         assert has_all_marks(lab, spare) and said.count("Restoring the") == 1
     said = restore(spare, "--to", later, "--into", COPY, *ELSEWHERE, status=1)
-    assert "is newer than the backup" in said and not os.listdir(spare.root / HOME[1:] / "far")
+    assert "was created after the backup" in said and not os.listdir(spare.root / HOME[1:] / "far")

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.long
 VOLUME_MIB = 3000  # The room is short below a tenth of it.
 FREE_MIB = 480
 WARNING = "WAL is written faster than it is archived"
-GAP = "given up unarchived"
+GAP = "dropped before it"
 DCS = {"ttl": 30, "postgresql": {"parameters": {
     "max_wal_size": "64MB", "min_wal_size": "32MB", "wal_keep_size": "32MB"}}}
 
@@ -73,6 +73,6 @@ def test_a_writer_that_never_stops_is_warned_first_and_crashes_nothing(lab):
         write_a_segment(lab, 0.5)
     log = lab.node1.log.read_text()[before:]
     assert log.index(WARNING) < log.index(GAP)
-    assert lab.node1.postmaster() == postmaster and "segments of WAL are removed" not in log
+    assert lab.node1.postmaster() == postmaster and "WAL segments are removed" not in log
     lab.slow.unlink()
     lab.wait_for(lambda: GAP not in told(lab), "the backup that ends the gap")

@@ -45,8 +45,9 @@ def test_a_replica_names_the_path_and_archives_after_the_remedy():
         assert finding["code"] == "archive_path_wrong" and str(link) in finding["text"]
         repositories.archive_a_segment(lab, lab.repository)
         assert set(blamed(lab)) == {replica}
-        lab.wait_for(lambda: "archive no WAL" in lab.ctl("ok-to-stop", primary, check=False).stdout,
-                     "a no for the primary")
+        lab.wait_for(
+            lambda: "could not archive WAL" in lab.ctl("ok-to-stop", primary, check=False).stdout,
+            "a no for the primary")
 
         set_path(lab, replica, re.search(r"pg1-path=\S+", finding["remedy"])[0])
         lab.wait_for(lambda: not blamed(lab), "the end of the finding")
@@ -81,7 +82,7 @@ def test_join_and_backup_enable_name_the_path_of_a_converted_server():
         setup, code = begin(n1, manual.here(
             "pgbatonctl setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --from-server --force --ttl 10"))
         join = manual.here("pgbatonctl join 10.0.0.1")
-        remedy = re.search(r"Warning: .* put (pg1-path=\S+) into", succeed(n2, join, code))[1]
+        remedy = re.search(r"Warning: .* set (pg1-path=\S+) in ", succeed(n2, join, code))[1]
         assert "pg1-path" not in succeed(n3, join, code)
         finish(setup)
         one_server.wait_for_role([n1, n2, n3], "Leader")

@@ -31,28 +31,28 @@ BERLIN = "TZ=CET-1CEST,M3.5.0,M10.5.0/3"
     ("--to soon", "", "is not a time"),
     ("--to yesterday", "TZ=UTC", "00:00:00+00:00'"),
     ("--to 20_seconds_ago", "", "counts back from now; for that time, write --to '2"),
-    ("--to 2999-01-01T00:00Z", "", "no archive has"),
-    ("--to 2001-01-01T00:00Z", "", "The earliest time that they reach is"),
-    ("--to 2001-01-01T00:00 --force", "", "nobody checks the time zone"),
+    ("--to 2999-01-01T00:00Z", "", "no archive can contain"),
+    ("--to 2001-01-01T00:00Z", "", "The earliest time that you can restore to is"),
+    ("--to 2001-01-01T00:00 --force", "", "you cannot confirm the time zone"),
     ("--to 2024-10-27T02:30", BERLIN, "twice or not at all"),
     ("--to 2024-03-31T02:30", BERLIN, "twice or not at all"),
     ("--to 2024-10-27T03:30", BERLIN, "03:30:00+01:00, which is 2024-10-27T02:30:00+00:00"),
     ("--to 2024-10-27_02:30:44.765_CEST", BERLIN, "which is 2024-10-27T00:30:44.765000+00:00"),
     ("--to 2024-10-27_02:30:44.765_CET", BERLIN, "which is 2024-10-27T01:30:44.765000+00:00"),
-    ("--to 2024-07-01_12:00:00_CET", BERLIN, "this machine's zone had then"),
+    ("--to 2024-07-01_12:00:00_CET", BERLIN, "this machine's time zone on that date"),
     ("--to 2024-12-31 10:05:44 CET", "", "as in --to '2024-12-31 10:05:44 CET'"),
     ("--to {now} --stanza other", "", 'no stanza "other"'),
     ("--to {now} --timeline 77", "", "the history of timeline 77"),
-    ("--to {now}", "PATH=/nowhere", "has no pgBackRest"),
+    ("--to {now}", "PATH=/nowhere", "pgBackRest is not installed"),
     ("--to {now}", "", "Aborted"),
-    ("--to {now} --check --into copy", "", "give the absolute path"),
+    ("--to {now} --check --into copy", "", "specify the absolute path"),
     ("--to {now} --check --into {home}", "", "is not empty"),
     ("--to {now} --check --into {home}/data/copy", "", "which the cluster uses"),
-    ("--to {now} --check --into {home}/no/copy", "", "is no directory"),
+    ("--to {now} --check --into {home}/no/copy", "", "is not a directory"),
     ("--to {now} --check --into {home}/../copy", "", "must own"),
-    ("--to {now} --check --into {home}/copy --port 5432", "", "is not free"),
+    ("--to {now} --check --into {home}/copy --port 5432", "", "is not available"),
     ("--undo --force", "", "no data from before a restore"),
-    ("--done --force", "", "no restore has kept data"),
+    ("--done --force", "", "no data kept from a restore"),
 ])
 def test_what_cannot_work_is_refused_before_anything_changes(lab, words, variable, reason):
     name = lab.wait_for_primary()
@@ -65,21 +65,22 @@ def test_what_cannot_work_is_refused_before_anything_changes(lab, words, variabl
 
 def test_a_new_cluster_has_not_warned_of_its_archive_and_the_time_in_list_is_taken(lab):
     assert not [name for name, node in lab.nodes.items()
-                if "archive_command fails" in node.log.read_text()]
+                if "archive_command is failing" in node.log.read_text()]
     since = lab.wait_for(lambda: re.search(r"can go back to (\S+)\.", lab.ctl("list").stdout),
                          "the earliest time")[1]
-    assert "It takes the backup" in restore(lab, lab.primary(), "--to", since, "--check")
+    assert "The restore uses backup" in restore(lab, lab.primary(), "--to", since, "--check")
 
 
 def test_it_needs_the_primary_and_room_and_says_what_will_be_gone(lab):
     name = lab.wait_for_primary()
     now = lab.sql(name, "SELECT now()::text")[0][0]
-    assert "which has the primary" in refused(lab, lab.replicas()[0], "--to", now, "--check")
+    said = refused(lab, lab.replicas()[0], "--to", now, "--check")
+    assert "run this command on the primary" in said
     small = make_dir(lab.dir / "small")
     net.mount_memory(small, 64)
     own_by_postgres(small)
     assert "MB free" in refused(lab, name, "--to", now, "--into", small, "--check")
-    assert "will be gone" in restore(lab, name, "--to", now, "--check")
+    assert "will be lost" in restore(lab, name, "--to", now, "--check")
     assert not kept(lab.nodes[name])
 
 
@@ -123,7 +124,7 @@ def test_the_cluster_goes_back_tries_again_and_undoes_it(lab):
     lab.wait_for(lambda: lab.rest(name, "/cluster")[1]["forecast"].get("successor"), "a successor")
     said = restore(lab, name, "--to", first, "--force")
     assert "takes over, and no commit is lost" in said
-    assert "load them anew: reader" in said
+    assert "resynchronize them: reader" in said
     await_story(lab, [1])
     assert lab.primary() == name and kept(node) == ["before-restore"]
     assert (lab.sql(name, "SHOW work_mem"), lab.sql(name, verifier)) == ([("7MB",)], password)
@@ -131,12 +132,12 @@ def test_the_cluster_goes_back_tries_again_and_undoes_it(lab):
     assert config["maximum_lag_on_failover"] == 777777 and "pause" not in config
     write(lab, 10)
 
-    assert "has abandoned timeline" in restore(lab, name, "--to", second, "--force")
+    assert "restore abandoned timeline" in restore(lab, name, "--to", second, "--force")
     await_story(lab, [1, 2])
     newer = max(node.home.glob("data.before-restore-*"),
                 key=lambda path: int(path.name.rpartition("-")[2]))
     aside = newer.rename(node.home / "aside")  # As if the second restore had run elsewhere.
-    assert f'The last one ran on the node of "{name}"' in refused(lab, name, "--undo", "--force")
+    assert f'The last restore ran on node "{name}"' in refused(lab, name, "--undo", "--force")
     aside.rename(newer)
 
     restore(lab, name, "--undo", "--force")
@@ -144,7 +145,7 @@ def test_the_cluster_goes_back_tries_again_and_undoes_it(lab):
     await_archive(lab)
     assert kept(node) == ["before-restore", "undone"]
     assert not lab.rest(name, "/cluster")[1].get("losses")
-    assert "It takes" in restore(lab, name, "--undo", "--check")
+    assert "The undo uses" in restore(lab, name, "--undo", "--check")
     lab.wait_for(lambda: "restore_keeps_data" in codes(lab, name), "the note")
 
 
@@ -157,7 +158,7 @@ def test_the_data_of_before_return_if_the_restored_ones_do_not_start(lab):
     lab.wait_until_synchronous()
     refused(lab, name, "--to", moment, "--force", env=["PGBATONCTL_KILL_AT=before:pause"])
     (lab.nodes[name].home / "data.restoring/pg_notify").rmdir()
-    assert "called off" in refused(lab, name, "--to", moment, "--force")
+    assert "was cancelled" in refused(lab, name, "--to", moment, "--force")
     await_story(lab, rows)
     await_archive(lab)
     assert kept(lab.nodes[name]) == before
@@ -173,7 +174,7 @@ def test_an_undo_after_a_failover_gives_all_rows_and_each_time_stays_reachable(l
     write(lab, 21)
     away = lab.replicas()[0]
     lab.stop_daemon(away)
-    assert f"{away} does not answer" in restore(lab, name, "--to", moment, "--force")
+    assert f"{away} is not responding" in restore(lab, name, "--to", moment, "--force")
     abandoned = write(lab, 22)
     write(lab, 23)
     lab.start(away)
@@ -184,7 +185,7 @@ def test_an_undo_after_a_failover_gives_all_rows_and_each_time_stays_reachable(l
     lab.start(name)
     await_story(lab, [*before, 20, 22, 23])
 
-    assert "First a switchover" in restore(lab, name, "--undo", "--force")
+    assert "A switchover first" in restore(lab, name, "--undo", "--force")
     await_story(lab, [*before, 20, 21])
     later = write(lab, 24)
     lab.wait_until_synchronous()
@@ -205,6 +206,6 @@ def test_an_undo_after_a_failover_gives_all_rows_and_each_time_stays_reachable(l
     for other in lab.nodes:
         lab.kill_node(other)
     said = restore(lab, name, "--to", abandoned, "--into", node.home / "copy")
-    assert "without the cluster" in said
+    assert "without information from the cluster" in said
     assert ask_copy(node.home / "copy", "SELECT max(i) FROM story") == ["22"]
     remove_copy(node.home / "copy")

@@ -80,7 +80,7 @@ def begin_and_hold(lab, variable, moment):
     process = begin(lab, "n1", "--to", moment, "--force", *STANZA,
                     env=[f"PATH={lab.dir}/bin:{os.environ['PATH']}", f"{variable}={gate}"])
     worker = next(found for line in process.stdout
-                  if (found := re.search(r"process (\d+) goes on", line)))
+                  if (found := re.search(r"process (\d+) continues", line)))
     lab.wait_for(reached.exists, "the gate")
     return process, gate, int(worker[1])
 
@@ -90,7 +90,7 @@ def test_the_wal_and_the_tablespace_go_back_and_return(lab):
     before = places(node)
     moment = write(lab, 1)
     write(lab, 2)
-    assert "name its stanza with --stanza" in refused(lab, "n1", "--to", moment, "--force")
+    assert "specify its stanza with --stanza" in refused(lab, "n1", "--to", moment, "--force")
     restore(lab, "n1", "--to", moment, "--into", node.home / "copy", *STANZA)
     assert ask_copy(node.home / "copy", "SELECT i FROM story") == ["1"]
     remove_copy(node.home / "copy")
@@ -98,12 +98,12 @@ def test_the_wal_and_the_tablespace_go_back_and_return(lab):
 
     process, gate, _ = begin_and_hold(lab, "GATE", moment)
     process.send_signal(signal.SIGINT)
-    assert "The work goes on" in process.communicate()[0]
-    assert "has not ended" in refused(lab, "n1", "--done", "--force")
+    assert "The work continues" in process.communicate()[0]
+    assert "did not finish" in refused(lab, "n1", "--done", "--force")
     again = begin(lab, "n1", "--to", moment, "--force", *STANZA)
-    assert "goes on" in again.stdout.readline()
+    assert "continues" in again.stdout.readline()
     gate.unlink()
-    assert "The replicas follow" in again.communicate()[0]
+    assert "The replicas are following" in again.communicate()[0]
     await_story(lab, [1])
     assert places(node) == before
     assert [kept(node, name) for name in ("data", "wal", "far")] == [["before-restore"]] * 3
@@ -119,7 +119,7 @@ def test_the_wal_and_the_tablespace_go_back_and_return(lab):
 def test_undo_calls_off_a_restore_that_works_beside_the_cluster(lab):
     moment, epoch = write(lab, 3), lab.epoch()
     process, gate, _ = begin_and_hold(lab, "GATE", moment)
-    assert "called off" in restore(lab, "n1", "--undo")
+    assert "was cancelled" in restore(lab, "n1", "--undo")
     process.communicate()
     gate.unlink()
     assert (lab.epoch(), kept(lab.nodes["n1"])) == (epoch, [])
@@ -151,9 +151,9 @@ def test_after_a_power_cut_it_goes_on_or_back(lab, then):
     elif then == "is resumed":
         assert "has not finished" in lab.ctl("resume", check=False).stderr
         assert lab.rest("n1", "/config", "PATCH", {"pause": None})[0] == 200
-        assert "its pause was ended" in refused(lab, "n1", "--to", moment, "--force", *STANZA)
+        assert "the cluster was resumed" in refused(lab, "n1", "--to", moment, "--force", *STANZA)
     else:
-        assert "called off" in restore(lab, "n1", "--undo")
+        assert "was cancelled" in restore(lab, "n1", "--undo")
     assert "restore_unfinished" not in codes(lab, "n1")
     await_story(lab, restored if goes_on else rows)
     assert kept(node) == kept(node, "far") == ["before-restore"] * goes_on
@@ -191,7 +191,7 @@ def test_what_would_harm_the_present_data_is_refused(lab):
     lab.sql("n1", f"CREATE TABLESPACE near LOCATION '{make_dir(node.home / 'near')}'")
     words = ("--to", write(lab, 10), "--force", *STANZA)
     for more in ((), ("--into", node.home / "copy")):
-        assert "is newer than the backup" in refused(lab, "n1", *words, *more)
+        assert "was created after the backup" in refused(lab, "n1", *words, *more)
     lab.sql("n1", f"CREATE TABLESPACE new LOCATION '{volume}'")
     pgbackrest(lab, "n1", "backup")
     await_backup(lab)

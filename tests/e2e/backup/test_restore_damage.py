@@ -38,7 +38,7 @@ def test_latest_is_refused_while_the_archiver_is_stuck(lab):
     with stuck_archiver(lab):
         write(lab, 2)
         said = refused(lab, "n1", "--to", "latest", "--force")
-    assert "its archiver makes no progress" in said
+    assert "the archiver is not making progress" in said
     assert story(lab, "n1") == [1, 2]
     assert copy_of(lab, named_commit(said))[1] == [1]
 
@@ -60,14 +60,14 @@ def test_a_backup_with_damaged_pages_is_the_last_resort(lab):
     for name, target in ((segment, "latest"), (own, moment)):
         with damaged(lab, f"archive/*/*/*/{name}-*", "garbage"):
             said, rows = copy_of(lab, target)
-        assert "goes on with the backup that has damaged pages" in said
+        assert "continues with the backup that has damaged pages" in said
         assert rows == story(lab, "n1")
 
     lab.sql(None, f"CREATE TABLESPACE far LOCATION '{make_dir(lab.nodes['n1'].home / 'far')}'")
     back_up_fully(lab)
     label, moment = await_backup(lab), write(lab, 4)
     said = restore(lab, "n1", "--to", moment, "--into", lab.nodes["n1"].home / "copy", "--check")
-    assert f"It takes the backup {label}" in said
+    assert f"The restore uses backup {label}" in said
     assert copy_of(lab, moment)[1] == story(lab, "n1")
 
 
@@ -83,7 +83,7 @@ def test_without_a_primary_a_damaged_last_segment_is_refused_until_it_is_repaire
         assert lab.ctl("backup", "verify", on="n1", check=False).returncode == 1
         assert "backup verify` again" in refusal(lab, moment, "--check")
         lab.kill_node("n1")
-        assert "a segment cannot be read" in refusal(lab, "latest")
+        assert "a segment is unreadable" in refusal(lab, "latest")
     with damaged(lab, last, ""):
-        assert "a gap begins" in refusal(lab, "latest", "--check")
+        assert "a gap that starts" in refusal(lab, "latest", "--check")
     assert copy_of(lab, "latest")[1] == [*rows, 6]

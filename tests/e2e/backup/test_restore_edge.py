@@ -41,10 +41,10 @@ def test_a_late_yes_leaves_another_restore_alone():
         assert any("Unlogged tables" in line for line in late.stdout)
         restore(lab, "n1", *words, "--force", status=1, env=["PGBATONCTL_KILL_AT=after:exchange"])
         said = restore(lab, "n1", "--undo", "--check")
-        assert "--undo calls it off" in said
+        assert "--undo cancels it" in said
         assert f"restore --to '{words[1]}'" in said
-        assert "another restore has begun" in late.communicate("y\n", timeout=PATIENCE)[1]
-        lab.wait_for(lambda: "`--undo` finishes it" in lab.ctl("list", check=False).stdout, "list")
+        assert "another restore started" in late.communicate("y\n", timeout=PATIENCE)[1]
+        lab.wait_for(lambda: "`--undo` completes it" in lab.ctl("list", check=False).stdout, "list")
         asked = lab.net.popen("n1", [*lab._ctl_command("n1")[1], "restart", "--role", "any"],
                               text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         assert "can open n1 for writes" in asked.communicate("now\nn\n", timeout=PATIENCE)[0]
@@ -64,7 +64,7 @@ def test_a_replica_that_hears_late_of_the_restored_primary_is_copied_too():
         lab.net.cut_port(late, primary, RAFT_PORT)
         lab.net.cut_port(primary, late, RAFT_PORT)
         process = begin(lab, primary, *words)
-        assert any("The primary serves" in line for line in process.stdout)
+        assert any("The primary is running with" in line for line in process.stdout)
         lab.wait_while(lambda: process.poll() is None, 1, "it waits for that replica")
         lab.net.heal()
         said = process.communicate(timeout=PATIENCE)[0]

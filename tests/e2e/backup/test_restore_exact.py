@@ -59,7 +59,7 @@ class TestOneNode:
         moment = write(lab, 1)
         lab.sql("n1", "DROP DATABASE shop")
         said = restore(lab, "n1", "--to", moment, "--force")
-        assert 'the DROP of the database "shop"' in said
+        assert 'the DROP of database "shop"' in said
         await_story(lab, [1])
         lab.sql("n1", "CREATE DATABASE proof TEMPLATE shop")
         said = restore(lab, "n1", "--done", "--force")
@@ -79,7 +79,7 @@ class TestOneNode:
             holder.cursor().execute("ROLLBACK")
         said, rows = copy_of(lab, write(lab, 2))
         lab.sql("n1", "DROP DATABASE half")
-        assert '"half" was invalid already' in said
+        assert '"half" was already invalid' in said
         assert rows == story(lab, "n1")
 
     @pytest.mark.long
@@ -99,7 +99,7 @@ class TestOneNode:
         env = clean_environment() | {"PGBACKREST_LOG_PATH": home, "PGBACKREST_LOCK_PATH": home}
         command = [BUILD / "pgbatonctl", "restore", "--to", "latest", "--into", home / "copy",
                    "--repository", lab.repository.path]
-        for more, words in (([], "with --stanza"), (["--stanza", "demo"], "The copy runs")):
+        for more, words in (([], "with --stanza"), (["--stanza", "demo"], "The copy is running")):
             process = lab.net.popen("client", command + more, env=env, text=True,
                                     stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
             said = process.communicate(timeout=PATIENCE)[0]
@@ -133,11 +133,11 @@ class TestOneNode:
         segment = archive_a_segment(lab, lab.repository)
         archive_a_segment(lab, lab.repository)
         with damaged(lab, f"archive/*/*/*/{segment}-*", "garbage"):
-            assert "a segment cannot be read" in refusal(lab, "latest")
+            assert "a segment is unreadable" in refusal(lab, "latest")
         with damaged(lab, f"archive/*/*/*/{segment}-*"):
             for words in (("latest", "--check"), (moment, "--check"), (moment, "--force")):
                 said = refused(lab, "n1", "--to", *words)
-                assert f"a gap begins with the segment {segment}" in said
+                assert f"a gap that starts at segment {segment}" in said
             assert copy_of(lab, named_commit(said))[1] == rows
 
     def test_a_time_before_a_new_tablespace_works_and_leaves_it_alone(self, lab):
@@ -147,7 +147,7 @@ class TestOneNode:
         later = now(lab)
         lab.sql("n1", "CREATE TABLE distant TABLESPACE far AS SELECT 1")
         for words in (("--check",), ()):
-            assert "is newer than the backup" in refusal(lab, later, *words)
+            assert "was created after the backup" in refusal(lab, later, *words)
         links = "SELECT count(*) FROM pg_ls_dir('pg_tblspc') UNION ALL SELECT max(i) FROM story"
         assert copy_of(lab, moment, query=links)[1] == [0, 10]
         assert lab.sql("n1", "TABLE distant") == [(1,)]
@@ -236,5 +236,5 @@ def test_a_timeline_whose_number_a_copy_has_used_first_is_not_restored():
         name = lab.replicas()[0]
         lab.ctl("switchover", "--candidate", name, "--force")
         said = refusal(lab, write(lab, 3), "--check", name=name)
-        assert "Another server has put its own timeline" in said
+        assert "Another server archived its own timeline" in said
         assert copy_of(lab, moment, name=name)[1] == [1]

@@ -130,8 +130,8 @@ def test_bad_input_is_refused_and_is_no_result(lab):
         (("--database", "shop"), "one for each --sql"),
         (("--scratch", "here"), "an absolute path"),
         (("--scratch", lab.tester.data / "base"), "which the cluster uses"),
-        (("--scratch", lab.repository.path), "must not lie in the repository"),
-        (("--timeline", "0"), "a number from 1"),
+        (("--scratch", lab.repository.path), "must not be inside the repository"),
+        (("--timeline", "0"), "a positive integer"),
         (("--stanza", "other"), "no result, because there is no backup yet"),
     ]:
         assert error in rehearse(lab, *words)
@@ -142,16 +142,16 @@ def test_bad_input_is_refused_and_is_no_result(lab):
 
 def test_a_lost_segment_is_a_warning_that_a_refusal_does_not_end(lab):
     with damaged(lab, f"archive/*/*/*/{lab.segment}-*", is_lost=True):
-        assert f"a gap begins with the segment {lab.segment}" in rehearse(lab)
+        assert f"a gap that starts at segment {lab.segment}" in rehearse(lab)
     with with_free_room(lab, 380):
-        assert "too little disk space" in rehearse(lab)
+        assert "not enough disk space" in rehearse(lab)
         said = lab.ctl("check", on=lab.tester.name, check=False).stdout
-    assert "would refuse on this node" in said
+    assert "would be refused on this node" in said
     assert "--into on another volume" in said
     wait_for_findings(lab, failed="warning", refused="note")
     said = lab.ctl("check", "--details", on=lab.tester.name, check=False).stdout
     assert lab.segment in said
-    assert "would refuse" not in said
+    assert "would be refused" not in said
 
 
 def test_one_replica_restores_the_last_commit_and_each_view_shows_it(lab):
@@ -166,8 +166,8 @@ def test_one_replica_restores_the_last_commit_and_each_view_shows_it(lab):
     assert lab.sql(None, "SELECT count(*) FROM orders") == [(2,)]
     tested = lab.wait_for(lambda: promise(lab).get("tested"), "the result")
     wait_for_findings(lab)
-    assert (f"last passed at {tested['time']} on {lab.tester.name}, and the restore took"
-            in lab.ctl("list", on=lab.primary()).stdout)
+    assert (f"last successful restore test was at {tested['time']} on {lab.tester.name},"
+            " and the restore took" in lab.ctl("list", on=lab.primary()).stdout)
     metrics = {line.split("{")[0]: line.split()[-1]
                for line in lab.rest(lab.primary(), "/metrics")[1].splitlines()}
     assert (int(metrics["pgbaton_backup_tested_timestamp_seconds"])
@@ -196,13 +196,13 @@ def test_a_week_in_which_the_timer_is_refused_is_a_warning_that_names_another_ma
         return not tested or datetime.datetime.fromisoformat(tested["time"]) < last_week
 
     with with_free_room(lab, 380):
-        assert "too little disk space" in rehearse(lab, "--one-replica")
+        assert "not enough disk space" in rehearse(lab, "--one-replica")
         wait_for_findings(lab, refused="note")
         let_days_pass(7)
         lab.wait_for(has_aged, "the age of the last pass")
-        assert "too little disk space" in rehearse(lab, "--one-replica")
+        assert "not enough disk space" in rehearse(lab, "--one-replica")
     wait_for_findings(lab, refused="note", overdue="warning")
-    assert "a machine that is no node" in " ".join(lab.ctl("list", check=False).stdout.split())
+    assert "a machine outside the cluster" in " ".join(lab.ctl("list", check=False).stdout.split())
     let_days_pass(9)
     wait_for_findings(lab, refused="note")
     rehearse(lab, "--one-replica", status=0)
@@ -214,18 +214,18 @@ def test_a_week_in_which_the_timer_is_refused_is_a_warning_that_names_another_ma
     "archive/*/*/*/{lab.segment}-*", "archive/*/*/*/{lab.last_segment}-*", "backup/*/*F/bundle/*"])
 def test_a_file_that_is_cut_short_fails(lab, pattern):
     with damaged(lab, pattern.format(lab=lab)):
-        assert "has failed, because the restore does not work" in rehearse(lab)
+        assert "test failed, because the restore does not work" in rehearse(lab)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("sql, database, error", [
     ("SELECT true; SELECT false AS fine; SELECT true", "postgres", 'statement 2: "fine" is false'),
     ("VALUES (1), (NULL)", "postgres", "is NULL in row 2"),
-    ("SELECT true; SELECT true WHERE false", "postgres", "there is no row"),
+    ("SELECT true; SELECT true WHERE false", "postgres", "the query returned no rows"),
     ("SELECT true; SELECT n < 3 FROM generate_series(1, 5) n", "postgres", "false in row 3"),
     ("SELECT 1 / (3 - n) FROM generate_series(1, 5) n", "postgres", "division by zero"),
     ("SELECT true", "shopp", 'database "shopp" does not exist'),
-    ("SELECT true", "brand_new", "only what is in the archive"),
+    ("SELECT true", "brand_new", "only what was archived"),
     ("SELECT item::int FROM orders", "postgres", '"secret"'),
 ])
 def test_a_check_that_does_not_hold_fails(lab, sql, database, error):
@@ -257,7 +257,7 @@ def test_it_runs_alone_at_a_low_priority_and_gives_up_before_the_disk_is_full(la
             second = lab.ctl("backup", "test", *words, on=lab.tester.name, check=False)
             assert "another `backup test`" in second.stderr
         with with_free_room(lab, 200):
-            assert "no result, because there is too little disk space" in finish(lab, process, 1)
+            assert "no result, because there is not enough disk space" in finish(lab, process, 1)
 
 
 @pytest.mark.long
@@ -286,7 +286,7 @@ def test_what_a_killed_test_has_left_elsewhere_is_removed(lab, words):
         process.send_signal(signal.SIGKILL)
         process.communicate(timeout=PATIENCE)
     assert programs_of_the_copy(lab)
-    assert "which an earlier test had left" in rehearse(lab, *words, status=0)
+    assert "which was left by an earlier test" in rehearse(lab, *words, status=0)
     other.rmdir()
 
 
@@ -311,7 +311,7 @@ def test_a_machine_that_is_no_node_needs_only_to_read_the_repository(lab):
 def test_a_repository_that_has_become_empty_fails(lab):
     net.mount_memory(lab.repository.path, 1)
     try:
-        assert "has failed, because the backups are gone" in rehearse(lab)
+        assert "test failed, because the backups are missing" in rehearse(lab)
     finally:
         net.run("umount", "--lazy", str(lab.repository.path))
 
@@ -334,7 +334,7 @@ def test_it_borrows_no_history_from_the_node(lab):
     lab.patch_config({"pause": True})
     archive_a_segment(lab, lab.repository)
     with damaged(lab, "archive/*/*/*.history", is_lost=True):
-        assert "has failed" in rehearse(lab)
+        assert "test failed" in rehearse(lab)
     assert "follows timeline 2" in rehearse(lab, status=0)
 
 
@@ -350,7 +350,7 @@ def test_a_tablespace_stays_in_the_copy_and_check_names_its_mount_point(lab):
     lab.sql(None, f"CREATE TABLESPACE space LOCATION '{place}'")
     lab.sql(None, "ALTER TABLE orders SET TABLESPACE space")
     archive_a_segment(lab, lab.repository)
-    assert "is newer than the backup" in rehearse(lab)
+    assert "was created after the backup" in rehearse(lab)
     lab.wait_for(lambda: not lab.ctl("backup", "now", on=primary, check=False).returncode,
                  "a backup")
     files = sorted(place.rglob("*"))
@@ -365,6 +365,6 @@ def test_an_older_backup_does_not_hide_a_damaged_one(lab):
     lab.wait_for(lambda: not lab.ctl(*words, on=lab.primary(), check=False).returncode, "a backup")
     *_, older, newest = lab.repository.labels()
     with damaged(lab, f"backup/*/{newest}/bundle/*"):
-        assert f"{newest} does not restore, although {older} still does" in rehearse(lab)
+        assert f"{newest} cannot be restored, although {older} still can" in rehearse(lab)
         assert lab.ctl("backup", "verify", on=lab.primary(), check=False).returncode == 1
-        assert "has failed, because the newest backup is damaged" in rehearse(lab)
+        assert "test failed, because the newest backup is damaged" in rehearse(lab)

@@ -72,7 +72,8 @@ def test_a_power_cut_of_the_primary_leaves_no_gap(lab):
     bring_share_back(lab)
     lab.wait_for(lambda: all(map(lab.repository.has, segments)), "each segment in the archive")
     lab.wait_for(lambda: {keep_size(lab, name) for name in lab.nodes} == {"96MB"}, "the old size")
-    assert not any("the archive may lack" in node.log.read_text() for node in lab.nodes.values())
+    assert not any("the archive may be missing" in node.log.read_text()
+                   for node in lab.nodes.values())
 
 
 @pytest.mark.long

@@ -285,7 +285,7 @@ def test_the_counts_are_those_of_commits_with_partitions_and_savepoints(lab, nod
     assert list(tables(said).values()) == ["tables: public.low"] and "Warning" not in said
 
     psql(node, "shop", "VACUUM FULL low")
-    assert "may lack what was deleted or updated before" in list_changes(node, table, since)
+    assert "earlier deletes and updates may be missing" in list_changes(node, table, since)
 
 
 @pytest.mark.long
@@ -316,14 +316,14 @@ def test_a_wrong_table_is_named_before_any_wal_is_read(node):
     psql(node, "shop", "CREATE SCHEMA twin; CREATE TABLE twin.import ();"
                        "CREATE UNLOGGED TABLE cache (); CREATE TABLE customers ()")
     for table, error in [("custmers", 'no table "custmers". Similar names are: public.customers'),
-                         ("it's gone", "as a name in SQL"),
+                         ("it's gone", "as an SQL name"),
                          ("nothing", "For a table that was dropped, use --list-drops"),
-                         ("import", "give one of: public.import, twin.import"),
+                         ("import", "specify one of: public.import, twin.import"),
                          ("cache", "public.cache is unlogged")]:
         said = list_changes(node, table, "1h", status=1)
         assert error in said and "archive" not in said, said
-    for words, error in [(("--since", "1h"), "with one --database and --since"),
-                         (("--database", "shop"), "with one --database and --since"),
+    for words, error in [(("--since", "1h"), "requires one --database and --since"),
+                         (("--database", "shop"), "requires one --database and --since"),
                          (("--database", "shpo", "--since", "1h"), '"shpo" does not exist'),
                          (("--database", "shop", "--since", "6", "hours", "ago"), "in quotes")]:
         said = restore(node, "--list-changes", "orders", *words, status=1)
@@ -339,7 +339,7 @@ def test_a_machine_that_is_no_node_lists_drops_without_names(lab, node):
     spare = lab.make_empty_machine()
     said = restore(spare, "--list-drops", "--since", since, *ELSEWHERE)
     assert drops(said) == drops(with_names) and tables(with_names) and not tables(said)
-    assert "needs a node of a running cluster" in restore(
+    assert "must run on a node of a running cluster" in restore(
         spare, "--list-changes", "orders", "--database", "shop", "--since", since, *ELSEWHERE,
         status=1)
 
@@ -390,7 +390,7 @@ def test_a_copy_of_one_database_begins_again_if_replay_needs_the_others(lab, nod
     cause(lab, node)
     psql(node, "shop", "TRUNCATE import; INSERT INTO import VALUES (7)")
     with copy(node, "latest", "--database", "shop") as said:
-        assert "takes all databases, because replay has failed" in said and "PANIC" not in said
+        assert "restarts with all databases, because replay failed" in said and "PANIC" not in said
         assert said.count("Restoring the") == 2
         assert ask_copy(node, "shop", "TABLE import") == "7"
         assert ask_copy(node, "other", "SELECT 1") == "1"

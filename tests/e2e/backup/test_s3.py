@@ -41,7 +41,7 @@ def as_postgres(machine, program, *words):
 @pytest.mark.parametrize("options, place, words", [
     ({"s3_key": "reader"}, OF_THE_FILE, "cannot write to the repository"),
     ({"s3_key_secret": "wrong"}, OF_THE_FILE, "403"),
-    ({}, (), "give the word pgbackrest.conf"),
+    ({}, (), "specify the word pgbackrest.conf"),
     ({"host": "localhost"}, OF_THE_FILE, "install version 2.55"),
 ])
 def test_a_repository_that_would_not_work_is_refused_first(lab, options, place, words):
@@ -57,7 +57,8 @@ def test_a_new_cluster_makes_an_encrypted_backup(lab):
     lab.set_up(*OF_THE_FILE)
     section = lab.rest("n1", "/config")[1]["auto_backup"]
     assert "directory" not in section and section["keep"] == 2
-    lab.wait_for(lambda: "Restores work from" in lab.ctl("list").stdout, "the first backup")
+    lab.wait_for(lambda: "You can restore to any time from" in lab.ctl("list").stdout,
+                 "the first backup")
     assert info(lab)["cipher"] == "aes-256-cbc"
     assert b"db-system-id" not in lab.s3.request("/ha/backup/demo/backup.info")
     assert "Success" in lab.ctl("backup", "verify", on=lab.primary()).stdout

@@ -54,14 +54,15 @@ def finish(process):
 
 
 def join_with_and_without_the_volume(machine, repository):
-    assert "is not the directory that the other nodes have" in refuse(machine, *JOIN)
+    assert "is not the backup directory that the other nodes use" in refuse(machine, *JOIN)
     mount(machine, repository)
     finish(machine.popen(*JOIN))
 
 
 def test_a_directory_that_cannot_be_used_is_refused_before_anything_is_made(machines):
-    for directory, words in [("backup", "give an absolute path"), ("/usr", "may not write to"),
-                             ("/var/lib/missing", "finds no directory")]:
+    for directory, words in [("backup", "specify an absolute path"),
+                             ("/usr", "postgres cannot write to"),
+                             ("/var/lib/missing", "cannot find the backup directory")]:
         assert words in refuse(machines["n1"], "pgbatonctl", "setup", *NODES, "--backup", directory)
 
 
@@ -89,7 +90,7 @@ def test_each_service_stops_before_the_volume_is_unmounted(machines):
 
 def test_a_second_cluster_of_that_name_is_refused(machines, repository):
     setup = ("pgbatonctl", "setup", f"n4={net.SUBNET}4", "--backup", str(repository.path))
-    assert "has the backups of another cluster" in refuse(machines["n4"], *setup)
+    assert "contains the backups of another cluster" in refuse(machines["n4"], *setup)
 
 
 @contextlib.contextmanager
@@ -108,13 +109,13 @@ def with_folders_of(machine, uid, top_mode):
 
 
 def names_both(said, uid):
-    return f"belong to uid {uid}," in said and f"uid {pwd.getpwnam('postgres').pw_uid} here" in said
+    return f"owned by uid {uid}," in said and f"uid {pwd.getpwnam('postgres').pw_uid} here" in said
 
 
 @pytest.mark.parametrize("uid, top_mode, refusal, remedy", [
-    (26, 0o755, "may not write to", "usermod -u 26 postgres"),
+    (26, 0o755, "postgres cannot write to", "usermod -u 26 postgres"),
     (26, 0o777, "Permission denied", "usermod -u 26 postgres"),
-    (65534, 0o750, "may not write to", "NFS")])
+    (65534, 0o750, "postgres cannot write to", "NFS")])
 def test_each_command_names_both_uids_of_a_share_that_refuses_it(
         machines, uid, top_mode, refusal, remedy):
     new, member = machines["n4"], machines["n3"]

@@ -41,10 +41,10 @@ def test_a_switchover_is_refused_before_wal_is_given_up_and_goes_on_afterwards(l
     assert "the archive would lose WAL" in " ".join((refused.stdout + refused.stderr).split())
 
     for _ in range(2 * DISK_MB // 16):
-        if "given up unarchived" not in log.read_text():
+        if "dropped before it" not in log.read_text():
             write_segments(lab, old, 1)
     write_segments(lab, old, 1)
-    assert "given up unarchived" in log.read_text()
+    assert "dropped before it" in log.read_text()
     switch_over(lab)
     assert "so no restore could use them" in log.read_text()
 
