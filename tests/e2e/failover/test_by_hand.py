@@ -66,7 +66,7 @@ def test_slots_that_somebody_made_do_not_fill_the_disk_of_a_former_primary(lab):
     old = lab.primary()
     for slot in ("cdc", "kept"):
         lab.sql(old, f"SELECT pg_create_logical_replication_slot('{slot}', 'test_decoding')")
-    told = f'{old}: a failover loses the logical slot "cdc"'
+    told = f'{old}: a failover would lose the logical slot "cdc"'
     lab.wait_for(lambda: told in lab.ctl("list").stdout, told)
     new = lab.replicas()[0]
     status, answer = lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": new})
@@ -138,7 +138,7 @@ def test_pg_resetwal_on_the_last_primary_costs_no_row(lab):
     lab.start()
     new = lab.wait_for_another_primary(old)
     assert lab.sql(new, "TABLE before_reset") == [(1,)]
-    told = f"{old}: somebody has run pg_resetwal there, so it cannot follow"
+    told = f"{old}: pg_resetwal was run on it, so it cannot follow"
     lab.wait_for(lambda: told in lab.ctl("list").stdout, told)
     lab.ctl("reinit", "demo", old, "--force", "--wait")
     lab.wait_until_healthy()

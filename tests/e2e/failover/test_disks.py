@@ -123,7 +123,8 @@ def test_a_primary_that_has_no_room_for_rows_refuses_them_and_stays(lab):
             with pytest.raises(psycopg2.errors.DiskFull):
                 lab.sql(primary, "CREATE TABLE large AS SELECT generate_series(1, 1000000)")
             lab.wait_while(lambda: lab.status(primary, "/primary") == 200, TTL, "not the primary")
-            lab.wait_for(lambda: "pg_wal is nearly full" in lab.ctl("list").stdout, "a word of it")
+            lab.wait_for(lambda: "pg_wal volume is nearly full" in lab.ctl("list").stdout,
+                         "a word of it")
         room = now()
         lab.wait_for(lambda: probe.wrote_since(room), "writes when there is room")
     assert (lab.primary(), lab.epoch()) == (primary, epoch)

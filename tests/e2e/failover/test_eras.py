@@ -67,7 +67,7 @@ def test_force_makes_no_second_primary_and_a_wrong_operator_keeps_the_data_of_th
     known = len(lab.nodes[old].log.read_text())
     assert "if you replaced members" in go_on(lab, *failover, "--without-quorum", on=first).stdout
     lab.net.heal()
-    wait_for_words(lab, first, "list", f"{old}: .*reinit.*without a quorum gave up")
+    wait_for_words(lab, first, "list", f"{old}: .*reinit.*without a quorum discarded")
     assert lab.wait_for_primary() == first
     assert not re.search("action: (clone|rewind)", lab.nodes[old].log.read_text()[known:])
     assert lab.rest(old, "/lost")[1] == []
@@ -91,7 +91,7 @@ def test_a_repaired_primary_ends_the_later_era_only_if_that_is_lost_and_the_oper
 
     known = len(lab.nodes[old].log.read_text())
     lab.boot(old)
-    lab.wait_for(lambda: "went on without this node" in lab.nodes[old].log.read_text()[known:],
+    lab.wait_for(lambda: "continued without this node" in lab.nodes[old].log.read_text()[known:],
                  f"{old} to retire")
     with lab.undisturbed():
         for options in ([], ["--discard-newer-data"]):
@@ -111,7 +111,7 @@ def test_a_repaired_primary_ends_the_later_era_only_if_that_is_lost_and_the_oper
     lab.kill_node(first)
     lab.wait_for(is_refused_without_hearing, f"{old} to miss {first}")
     said = flat(go_on(lab, "recover", "--force", "--discard-newer-data", on=old))
-    assert f"since the data of {old} ended is lost" in said and f"{old} is the primary" in said
+    assert f"newer than the data of {old} will be lost" in said and f"{old} is the primary" in said
     assert steps(lab, old) == {second, first, old}
     wait_for_words(lab, old, "history", "--discard-newer-data: later commits are lost")
 
@@ -155,7 +155,7 @@ def test_list_leads_back_to_a_primary_that_an_unfinished_failover_has_stopped(la
     lab.wait_for(lambda: lab.rest(first, "/cluster")[1].get("without_quorum"), "a majority")
     for command in (["failover", "--candidate", first, "--without-quorum"], ["recover"]):
         said = refused(lab, first, *command, "--force")
-        assert "made after the data of this node ended" in said
+        assert "that are newer than the data of this node" in said
 
     go_on(lab, "recover", "--force", on=old)
     assert whole(lab)[0] == old

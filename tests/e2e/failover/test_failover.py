@@ -39,7 +39,8 @@ def test_a_client_that_reads_nothing_does_not_hold_up_a_promotion_for_long(lab):
         waits = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'ClientWrite'"
         lab.wait_for(lambda: lab.sql(name, waits), "the session that waits for its client")
         lab.ctl("switchover", "--candidate", name, "--force", check=False)
-        lab.wait_for(lambda: "a session does not end" in lab.nodes[name].log.read_text(), "its end")
+        lab.wait_for(lambda: "a session does not exit" in lab.nodes[name].log.read_text(),
+                     "its end")
         lab.wait_until_healthy()
 
 

@@ -78,7 +78,7 @@ def test_a_grantee_whose_guard_hangs_gives_way(lab):
         try:
             lab.rest(old, "/switchover", "POST", {"leader": old, "candidate": candidate})
             log = lab.nodes[candidate].log
-            lab.wait_for(lambda: "its guard does not answer" in log.read_text(), "the reason")
+            lab.wait_for(lambda: "its guard is not responding" in log.read_text(), "the reason")
             assert lab.wait_for_primary() != candidate
         finally:
             os.kill(guard, signal.SIGCONT)
@@ -167,7 +167,7 @@ def test_a_smart_shutdown_during_a_promotion_does_not_hang(lab):
     finally:
         lab.patch_config({"postgresql": {"recovery_conf": None}})
     lab.wait_until_healthy()
-    assert "the fast stop takes too long" not in lab.nodes[new].log.read_text()[logged:]
+    assert "the fast shutdown is taking too long" not in lab.nodes[new].log.read_text()[logged:]
 
 
 def test_a_smart_shutdown_by_hand_is_finished_and_the_primary_stays(lab):

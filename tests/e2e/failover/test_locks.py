@@ -137,7 +137,7 @@ def test_a_superusers_vacuum_full_waits_behind_a_dump_and_is_named(
         vacuum.result()
         admin.execute("ALTER SYSTEM RESET update_process_title")
         admin.execute("SELECT pg_reload_conf()")
-    lab.wait_for(lambda: "holds up" not in problems(lab), "the end of the warning")
+    lab.wait_for(lambda: "is blocking" not in problems(lab), "the end of the warning")
 
 
 @pytest.mark.parametrize("key, value", [("pause", True), ("end_blocking_sessions", False)])
@@ -163,7 +163,7 @@ def test_a_tenant_who_blinds_the_daemon_costs_the_sessions_of_users_and_no_failo
     (locker,) = sessions(lab, primary, "locker", 1)
     changer, idle = sessions(lab, primary, "boss", 2, "SUPERUSER")
     blind_the_daemon(lab, locker, changer)
-    wait_for_log(lab, primary, "sessions are ended")
+    wait_for_log(lab, primary, "sessions are terminated")
     lab.wait_for(lambda: lab.try_sql(primary, "SELECT 1"), "a log-in")
     assert is_ended(locker)
     assert not is_ended(idle)

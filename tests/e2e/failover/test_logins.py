@@ -49,7 +49,7 @@ def test_sound_libraries_stay_if_logins_fail_for_another_reason():
         prlimit(node, f"--nproc={limit}:")
 
         run("ALTER ROLE ALL SET local_preload_libraries = nowhere")
-        is_told_and_kept("correct session_preload_libraries")
+        is_told_and_kept("fix session_preload_libraries")
 
         run("ALTER ROLE ALL RESET local_preload_libraries")
         run("ALTER SYSTEM SET session_preload_libraries = auto_explain, 'not here'")
@@ -81,14 +81,14 @@ def test_a_primary_that_lets_nobody_in_is_replaced_but_only_once():
         refuse_logins(lab, old)
         new = lab.wait_for_another_primary(old)
         lab.wait_until_healthy()
-        assert "nobody can log in: could not fork" in lab.nodes[old].log.read_text()
+        assert "all logins fail: could not fork" in lab.nodes[old].log.read_text()
         # Its old sessions could write all the time, so the refusals are no part of the outage.
         lab.wait_for(lambda: re.search(r"not serve new sessions for its last .*could not fork",
                                        lab.ctl("why").stdout), "the cause")
 
         epoch = lab.epoch()
         session = refuse_logins(lab, new)
-        lab.wait_for(lambda: "the cause may be the same" in lab.nodes[new].log.read_text()
+        lab.wait_for(lambda: "possibly for the same cause" in lab.nodes[new].log.read_text()
                      or lab.epoch() != epoch, "a decision")
         assert (lab.epoch(), lab.status(new, "/primary")) == (epoch, 200)
         session.cursor().execute("CREATE TABLE still_served ()")
@@ -138,7 +138,7 @@ def test_failed_logins_of_the_daemon_do_not_count_while_clients_get_in():
         make_it_log_in(sessions[0])
 
         def is_refusing():
-            return "nobody can log in" in node.log.read_text()
+            return "all logins fail" in node.log.read_text()
 
         def clients_come():
             sessions[:] = [sessions[-1], lab.connect(without_libraries)]
@@ -227,5 +227,6 @@ def test_a_primary_is_not_given_up_because_ldap_holds_up_its_probe():
         epoch = lab.epoch()
         hangs.set()
         lab.wait_for(lambda: "cannot serve" in log.read_text(), "the probe hangs")
-        lab.wait_for(lambda: "serves again" in log.read_text() or lab.epoch() != epoch, "its end")
+        lab.wait_for(lambda: "is serving again" in log.read_text() or lab.epoch() != epoch,
+                     "its end")
         assert (lab.wait_for_primary(), lab.epoch()) == ("n1", epoch)

@@ -84,11 +84,12 @@ def lose_wal(lab, how):
     lab.wait_for(lambda: lab.status(node.name, "/primary") == 200, "it is the primary again")
     lab.ctl("resume", "--wait")
     assert lab.sql(node.name, "SELECT count(*) FROM kept") == [(0,)]
-    lab.wait_for(lambda: lab.ctl("list").stdout.count("may exist only here") == len(replicas),
+    only_there = "may exist only on this replica"
+    lab.wait_for(lambda: lab.ctl("list").stdout.count(only_there) == len(replicas),
                  "both replicas keep their data")
     lab.sql(node.name, "CREATE TABLE since AS SELECT generate_series(1, 10000)")
     listed = " ".join(lab.ctl("list").stdout.split())
-    assert "discards all that was written since" in listed and "nothing was lost" not in listed
+    assert "discards everything written since" in listed and "nothing was lost" not in listed
     for name in replicas:
         assert lab.sql(name, "SELECT count(*) FROM kept") == [(ROWS,)]
         assert lab.status(name, "/replica") == 503
@@ -105,7 +106,7 @@ def test_the_failover_that_list_offers_gets_the_commits_back(how):
     with Lab(dcs={"ttl": 10}) as lab:
         old, offered = lose_wal(lab, how)
         said = lab.ctl("failover", "--candidate", offered, "--force").stdout
-        assert "discards all" in said and "Nothing is lost" not in said, said
+        assert "discards everything" in said and "Nothing is lost" not in said, said
         assert lab.wait_for_another_primary(old) == offered
         assert lab.sql(offered, "SELECT count(*), to_regclass('since') FROM kept") == [(ROWS, None)]
         lab.wait_for(lambda: "wrote_after_loss" in codes(lab, offered), "the old primary waits")
@@ -113,7 +114,7 @@ def test_the_failover_that_list_offers_gets_the_commits_back(how):
                      "its rows can be read")
         assert "primary_lost_wal" not in codes(lab, offered)
         why = lab.ctl("why").stdout
-        assert "perhaps" in why and "nothing:" not in why, why
+        assert "possibly" in why and "nothing:" not in why, why
         lab.ctl("reinit", "demo", old, "--force", "--wait")
         lab.wait_until_healthy()
         for name in lab.nodes:

@@ -31,8 +31,8 @@ def test_the_primary_serves_alone_whatever_is_done_to_it(patient_lab):
         lab.stop_daemon(second)
         assert lab.voters() == {primary}
         lab.wait_while(lambda: lab.primary() == primary, 1.5 * LONG_TTL, "the primary serves on")
-        wait_for_words(lab, primary, "list", f"{primary}: .*it is alone")
-        wait_for_words(lab, primary, "member list", "1 of 1 voters are heard, and 1 ")
+        wait_for_words(lab, primary, "list", f"{primary}: .*it is running alone")
+        wait_for_words(lab, primary, "member list", "1 of 1 voters are reachable, and 1 ")
 
         lab.ctl("edit-config", "--force", "-p", "work_mem=7MB", on=primary)
         lab.wait_for(lambda: lab.sql(primary, "SHOW work_mem") == [("7MB",)], "the new value")
@@ -72,7 +72,8 @@ def test_after_a_boot_the_last_primary_waits_for_one_replica_and_then_either_wil
             wait_for_writes(lab, probe, primary)
             assert lab.sql(primary, "TABLE written_alone") == [(1,)]
             wait_for_all_votes(lab)
-            wait_for_words(lab, primary, "member list", "2 of 3 voters are heard, and 2 are needed")
+            wait_for_words(lab, primary, "member list",
+                           "2 of 3 voters are reachable, and 2 are needed")
 
         lab.kill_node(first)
         lab.boot(second)
@@ -108,7 +109,8 @@ def test_a_replica_that_was_in_repair_makes_a_majority_with_the_primary(lab):
         lab.boot(repaired)
         wait_for_followers(lab, [repaired])
         wait_for_writes(lab, probe, primary)
-        wait_for_words(lab, repaired, "member list", "2 of 3 voters are heard, and 2 are needed")
+        wait_for_words(lab, repaired, "member list",
+                       "2 of 3 voters are reachable, and 2 are needed")
     lab.assert_nothing_lost(probe)
 
 

@@ -17,7 +17,7 @@ def test_the_fourth_replica_of_five_nodes_gets_the_vote_and_takes_over():
         with no_crash(lab), lab.probe() as probe:
             stop_in_turn(lab, leaving)
             assert lab.voters() == {primary}
-            wait_for_words(lab, last, "list", "the only vote until 3 of the 5 members run")
+            wait_for_words(lab, last, "list", "the only voter until 3 of the 5 members are running")
             lab.stop_daemon(primary)
             wait_for_writes(lab, probe, last)
             assert lab.voters() == {last}
@@ -187,7 +187,8 @@ def test_recover_keeps_the_other_one_of_two_nodes_that_are_left_of_five():
         primary, (survivor, kept), lost = lab.split()
         for name in (primary, *lost):
             lab.kill_node(name)
-        wait_for_words(lab, survivor, "member list", "2 of 5 voters are heard, and 3 are needed")
+        wait_for_words(lab, survivor, "member list",
+                       "2 of 5 voters are reachable, and 3 are needed")
         lab.ctl("recover", "--force", on=survivor)
         for name in (primary, *lost):
             lab.dismiss(name)

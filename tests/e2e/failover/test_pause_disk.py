@@ -28,7 +28,7 @@ def test_failover_names_the_way_out_and_that_way_works():
         def fail_over():
             return lab.ctl("failover", "--force", "--candidate", "n2", on="n2", check=False)
 
-        assert "switch its machine off" in fail_over().stderr
+        assert "power off its machine" in fail_over().stderr
         lab.net.link_down("n1")
         lab.wait_for(lambda: fail_over().returncode == 0, "the failover")
         lab.sql("n2", "CREATE TABLE written ()")

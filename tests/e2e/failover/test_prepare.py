@@ -119,7 +119,7 @@ def test_a_replay_that_is_paused_does_not_hold_up_a_switchover_for_ever(lab):
     log = log_from_now(lab, old)
     lab.sql(candidate, "SELECT pg_wal_replay_pause()")
     switch_over(lab, candidate, by_request)
-    assert "does not catch up in replay" in log()
+    assert f'replay on "{candidate}" is not catching up' in log()
 
 
 def assert_refused(lab, old, candidate, reason):
@@ -133,7 +133,7 @@ def assert_refused(lab, old, candidate, reason):
 def test_a_candidate_that_never_catches_up_is_refused(lab):
     old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     with stopped(lab, candidate, "startup"):
-        assert_refused(lab, old, candidate, f'"{candidate}" does not catch up in replay')
+        assert_refused(lab, old, candidate, f'replay on "{candidate}" is not catching up')
 
 
 @pytest.mark.long
@@ -144,7 +144,7 @@ def test_a_paused_candidate_with_much_to_replay_is_refused(lab):
         lab.sql(old, "SELECT pg_logical_emit_message(true, 'test', repeat('x', 1000000))"
                      " FROM generate_series(1, 200)")
         lab.wait_until_replicated()
-        assert_refused(lab, old, candidate, f'"{candidate}" does not catch up in replay')
+        assert_refused(lab, old, candidate, f'replay on "{candidate}" is not catching up')
     finally:
         lab.try_sql(candidate, "SELECT pg_wal_replay_resume()")
 
@@ -162,7 +162,7 @@ def test_a_primary_without_its_programs_is_refused_until_its_daemon_is_stopped()
         old, candidate = lab.wait_for_primary(), lab.replicas()[0]
         for program in (lab.nodes[old].dir / "bin").iterdir():
             program.unlink()
-        assert_refused(lab, old, candidate, "pg_controldata does not run on the primary")
+        assert_refused(lab, old, candidate, "pg_controldata fails on the primary")
         lab.stop_daemon(old)
         lab.wait_for_another_primary(old)
 
@@ -220,8 +220,8 @@ def test_ctrl_c_leaves_the_primary_as_it_was(lab):
     command = [str(BUILD / "pgbatonctl"), "-c", str(node.settings_file), "switchover", "--force"]
     with contextlib.closing(lab.connect(old)) as session, stopped(lab, old, "checkpointer"):
         with lab.net.inside("client"), Terminal(command, clean_environment()) as terminal:
-            terminal.see("Clients can write: the primary makes checkpoint 1")
-            assert "prepares its stop" in lab.ctl("list").stdout
+            terminal.see("Clients can write: the primary is running checkpoint 1")
+            assert "is preparing to stop" in lab.ctl("list").stdout
             terminal.answer("", CTRL_C)
             terminal.see("Switchover called off: the primary has not changed")
             assert terminal.end() == -signal.SIGINT and "failed" not in terminal.screen

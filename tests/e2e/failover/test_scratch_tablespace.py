@@ -65,7 +65,7 @@ def test_a_primary_that_cannot_make_it_hands_over_to_the_whole_replica():
         start(lab)
         old, (lacking, whole) = lab.wait_for_primary(), lab.replicas()
         empty(lab, lacking, for_good=True)
-        lab.wait_for(lambda: "lacks the files" in listed(lab), "the replica's finding")
+        lab.wait_for(lambda: "is missing the files" in listed(lab), "the replica's finding")
         empty(lab, old, for_good=True)
         assert lab.wait_for_another_primary(old) == whole
         lab.sql(whole, TEMPORARY)
@@ -105,7 +105,7 @@ def test_no_directory_hides_tables_whose_files_went_first():
             file.unlink()
         wait_until_seen_unused(lab, primary)
         empty(lab, primary)
-        lab.wait_for(lambda: "tables or a database lie in it" in listed(lab), "the warning")
+        lab.wait_for(lambda: "it contains tables or a database" in listed(lab), "the warning")
         assert not directories(lab, primary)
 
         lab.sql(primary, "ALTER DATABASE last ALLOW_CONNECTIONS false; DROP TABLE kept")
@@ -126,10 +126,10 @@ def test_replicas_that_lack_what_the_primary_lacks_are_cloned_and_take_over():
         old, replicas = lab.primary(), lab.replicas()
         for name in replicas:
             lab.ctl("reinit", "demo", name, "--force")
-            lab.wait_for(lambda log=lab.node(name).log: "it lacks the files" in log.read_text()
+            lab.wait_for(lambda log=lab.node(name).log: "it is missing the files" in log.read_text()
                          and log.read_text().count('action="clone" done') > 1, "the clone")
         lab.wait_for(lambda: all(lab.status(name, "/replica") == 200 for name in replicas), "reads")
         lab.wait_until_synchronous()
-        assert "lacks the files of the tablespace" in listed(lab)
+        assert "is missing the files of the tablespace" in listed(lab)
         lab.kill_node(old)
         assert lab.wait_for_another_primary(old) in replicas

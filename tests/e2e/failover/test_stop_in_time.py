@@ -9,7 +9,7 @@ from lab import BareLab
 from prepare_helpers import log_from_now, preparing
 from stop_in_time_helpers import DEADLINE, make_replicas_cold, stop_with_a_deadline, with_disks
 
-CUT_SHORT = "there is no time for more"
+CUT_SHORT = "ran out of time"
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +42,7 @@ def test_a_prewarm_timeout_of_the_user_holds_until_a_second_signal(lab):
     try:
         lab.wait_for(lambda: "prewarm_timeout" in lab.rest(old, "/config")[1], "the setting")
         lab.signal_daemon(old, signal.SIGTERM)
-        lab.wait_for(lambda: "warms its cache" in preparing(lab, old), "the warming")
+        lab.wait_for(lambda: "is prewarming its cache" in preparing(lab, old), "the warming")
         lab.wait_while(lambda: lab.status(old, "/primary") == 200, 6, "the primary serves")
         lab.signal_daemon(old, signal.SIGTERM)
         assert node.daemon.wait(timeout=DEADLINE) == 0
@@ -58,7 +58,7 @@ def test_the_command_keeps_the_whole_warming(lab):
     log = log_from_now(lab, old)
     with ThreadPoolExecutor() as pool:
         done = pool.submit(lab.ctl, "switchover", "--force", "--candidate", candidate, on=other)
-        lab.wait_for(lambda: "warms its cache" in preparing(lab, old), "the warming")
+        lab.wait_for(lambda: "is prewarming its cache" in preparing(lab, old), "the warming")
         lab.wait_while(lambda: "into its cache" not in log(), 13, "the warming goes on")
         lab.nodes[candidate].disk.limit("read", 0)
         done.result()

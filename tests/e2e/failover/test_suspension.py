@@ -74,7 +74,7 @@ def test_an_outage_of_all_links_costs_no_session_and_no_unlogged_table(lab):
     assert lab.primary() == primary and has_address(lab, primary)
     lab.assert_nothing_lost(probe)
     assert suspension(lab, primary)["cause"] == "no majority"
-    assert "went on with all its sessions" in listed(lab, primary)
+    assert "resumed with all its sessions" in listed(lab, primary)
     assert "cannot serve" not in lab.nodes[primary].log.read_text()
 
 
@@ -84,7 +84,7 @@ def test_a_jump_of_the_clock_freezes_it_until_the_next_round(lab):
         lab.nodes[primary].hardware.behave(clock_ahead=60)
         lab.wait_for(lambda: suspension(lab, primary)["resumed"] > resumed, "a thaw")
         log = lab.nodes[primary].log
-        lab.wait_for(lambda: "because the wall clock has jumped" in log.read_text(), "the reason")
+        lab.wait_for(lambda: "because the wall clock jumped" in log.read_text(), "the reason")
     lab.nodes[primary].hardware.behave()
 
 

@@ -96,7 +96,7 @@ def test_the_primary_does_not_stop_for_a_candidate_whose_receiver_hangs(lab):
     os.kill(receiver, signal.SIGSTOP)
     try:
         lab.ask(old, "/switchover", {"leader": old, "candidate": candidate})
-        lab.wait_for(lambda: "gets no WAL" in lab.nodes[old].log.read_text(), "the reason")
+        lab.wait_for(lambda: "is not receiving WAL" in lab.nodes[old].log.read_text(), "the reason")
         assert lab.epoch() == epoch and lab.status(old, "/primary") == 200
     finally:
         os.kill(receiver, signal.SIGCONT)
@@ -223,7 +223,7 @@ def test_a_switchover_after_which_nobody_could_follow_is_refused(lab):
         lab.wait_until_replicated(replayed=True)
         status, text = lab.rest(primary, "/switchover", "POST", {"leader": primary})
         assert status == 503, text
-        assert "could not follow" in text or "without replicas" in text
+        assert "could not follow" in text or "would have no replicas" in text
         assert lab.primary() == primary
     finally:
         lab.sql(lab.wait_for_primary(), "ALTER ROLE replicator LOGIN")
@@ -307,7 +307,7 @@ def test_log_ins_that_never_send_their_password_hold_up_no_replay(lab):
         lab.ctl("switchover", "--force")
         new = lab.wait_for_another_primary(old)
         if int(lab.sql(new, "SHOW server_version_num")[0][0]) >= 150000:  # Older ones do not wait.
-            assert "log-ins that are not finished are ended" in lab.nodes[new].log.read_text()
+            assert "incomplete logins are terminated" in lab.nodes[new].log.read_text()
         lab.wait_until_healthy()
 
 
@@ -330,6 +330,6 @@ def test_a_checkpoint_that_a_session_holds_up_is_told_and_delays_no_switchover(l
     lab.wait_for(lambda: lab.sql(old, asleep), "its sleep")
     lab.ask(old, "/switchover", {"leader": old})
     lab.wait_for_another_primary(old)
-    assert "a session keeps a page locked" in lab.nodes[old].log.read_text()
+    assert "a session holds a lock on a page" in lab.nodes[old].log.read_text()
     lab.wait_until_healthy()
     session.join(60)

@@ -56,7 +56,7 @@ def test_a_stop_waits_for_an_archiver_that_moves_on(lab):
     switch = "SELECT pg_logical_emit_message(true, 'test', ''), pg_walfile_name(pg_switch_wal())"
     names = {lab.sql(primary, switch)[0][1] for _ in range(5)}
     lab.ctl("restart", "demo", primary, "--force")
-    assert "hangs while it sends or archives" not in lab.node(primary).log.read_text()
+    assert "hangs while sending or archiving" not in lab.node(primary).log.read_text()
     assert names <= {path.name for path in archive.iterdir()}
 
 
@@ -72,4 +72,4 @@ def test_clients_that_are_refused_do_not_make_a_stop_wait_for_an_archiver_that_h
     lab.net.lose("client", primary.name, 0.3)
     with lab.running("client", ["sh", "-c", clients], stdout=subprocess.DEVNULL):
         lab.ctl("switchover", "--force", on=primary.name)
-    assert "hangs while it sends or archives" in primary.log.read_text()
+    assert "hangs while sending or archiving" in primary.log.read_text()

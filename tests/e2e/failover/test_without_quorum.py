@@ -11,14 +11,16 @@ from orderly import (QUORUM, assert_all_have, assert_nobody_serves, booted_with_
 IS_BARE = True
 DCS = QUORUM
 
-QUESTION = ("are off, or their services have been stopped for over a minute",
-            "frozen or cut off is not down", "Nobody has run `recover` or `failover`")
+QUESTION = ("is powered off, or its service has been stopped for over a minute",
+            "frozen or cut off from the network does not count as down",
+            "No one has run `recover` or `failover`")
+LOSS = "committed while it was alone. Those commits will be lost, in every replication mode"
 
 
 def wait_for_advice(lab, old, names):
     for name in names:
         for command in ("list", "member list"):
-            wait_for_words(lab, name, command, f'waits for the last primary "{old}"',
+            wait_for_words(lab, name, command, f'is waiting for the last primary "{old}"',
                            "pgbatonctl failover")
 
 
@@ -51,19 +53,19 @@ def test_one_failover_replaces_the_last_primary_which_then_acknowledges_nothing(
     for name in (first, second):
         lab.wait_for(lambda name=name: "nothing was changed" in refusal(lab, name, second), "a no")
     failover = ("failover", "--candidate", second)
-    assert "wrote alone. That is lost, in every mode" in assert_asks_first(lab, first, *failover)
+    assert LOSS in assert_asks_first(lab, first, *failover)
     assert_nobody_serves(lab)
 
     assert "Successfully failed over" in go_on(lab, *failover, on=first, typed="y\n").stdout
     wait_for_followers(lab, [first])
     assert_all_have(lab, second, [first], [first, second])
-    wait_for_words(lab, second, "history", "wrote alone is lost")
+    wait_for_words(lab, second, "history", "what only .+ had is lost")
     wait_for_words(lab, second, "why", f"Failover from {old} to {second}")
 
     with lab.undisturbed(), booted_with_a_late_link(lab, old):
         wait_for_words(lab, second, "list", "reinit")
-    assert "somebody has set" not in lab.nodes[first].log.read_text()
-    assert "takes no part any more. Its data" not in lab.nodes[old].log.read_text()
+    assert "synchronous_standby_names was set to" not in lab.nodes[first].log.read_text()
+    assert "no longer participates. Its data" not in lab.nodes[old].log.read_text()
     lab.ctl("reinit", "demo", old, "--force", on=second)
     assert whole(lab)[0] == second
     assert lab.sql(old, "SELECT name FROM steps WHERE name = %s", old) == []
@@ -84,14 +86,14 @@ def test_force_is_enough_beside_a_new_disk_and_a_replica_with_more_wal_keeps_it(
     known = len(lab.nodes[second].log.read_text())
     done = go_on(lab, "failover", "--candidate", first, "--force", on=second)
     assert f'"{second}" has more WAL than "{first}"' in done.stdout
-    assert "wrote alone. That is lost, in every mode" in done.stdout
-    assert "follows only after a reinit" in done.stdout
+    assert LOSS in done.stdout
+    assert "needs a reinit to follow the new primary" in done.stdout
     wait_for_words(lab, first, "list", f"{second}: .*its WAL diverged.*reinit")
     assert not re.search("action: (clone|rewind)", lab.nodes[second].log.read_text()[known:])
     lab.ctl("reinit", "demo", second, "--force", on=first)
     assert whole(lab, "off")[0] == first
     assert_all_have(lab, first, [second, old], [first])
-    wait_for_words(lab, first, "history", "wrote alone is lost")
+    wait_for_words(lab, first, "history", "what only .+ had is lost")
 
 
 @pytest.mark.long
@@ -109,6 +111,6 @@ def test_recover_keeps_the_replica_that_it_hears_and_the_old_primary_acknowledge
 
     known = len(lab.nodes[old].log.read_text())
     with lab.undisturbed(), booted_with_a_late_link(lab, old):
-        words = "went on without this node"
+        words = "continued without this node"
         lab.wait_for(lambda: words in lab.nodes[old].log.read_text()[known:], f"{old} to retire")
     assert lab.voters() == {first, second}

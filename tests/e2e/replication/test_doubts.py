@@ -110,7 +110,8 @@ def test_a_crashed_primary_is_a_note_only_if_its_wal_could_not_be_compared(lab):
     hidden = [path.rename(new.home / path.name)
               for path in new.data.glob("pg_wal/" + "?" * 24) if path.name <= last]
     lab.start(old)
-    lab.wait_for(lambda: "goes on unchecked" in lab.node(old).log.read_text(), "the comparison")
+    lab.wait_for(lambda: "continues without the check" in lab.node(old).log.read_text(),
+                 "the comparison")
     for path in hidden:
         path.rename(new.data / "pg_wal" / path.name)
     expect(lab, old, "could not be compared", "wal_not_compared")
@@ -144,7 +145,7 @@ def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(l
     lab.sql(node.name, "DROP TABLE IF EXISTS instead")  # Both cases use one cluster.
     lab.ctl("pause", "--wait")
     lab.stop_daemon(node.name)
-    assert "only a running daemon notices" in node.log.read_text()
+    assert "only a running daemon can detect" in node.log.read_text()
 
     def pg_ctl(*words):
         lab.run_program(node.name, "pg_ctl", "-D", node.data, "-l", node.home / "log", *words)
@@ -173,7 +174,7 @@ def test_replicas_notice_an_old_copy_that_the_daemon_of_the_primary_has_missed(l
             lab.wait_for(lambda: "cannot replay WAL" in lab.members()[name].get("problem", ""),
                          f"the problem of {name}")
         else:
-            expect(lab, name, "has sent other WAL")
+            expect(lab, name, "sent WAL that differs")
     lab.ctl("resume", "--wait")
     rebuild(lab, *replicas)
 
@@ -261,7 +262,7 @@ def test_replicas_that_rest_at_the_end_of_a_segment_compare_its_wal(goes_back):
         lab.ctl("resume", "--wait")
         if goes_back:
             for name in replicas:
-                expect(lab, name, "has sent other WAL")
+                expect(lab, name, "sent WAL that differs")
         else:
             lab.wait_until_healthy()
             lab.wait_while(lambda: not told(lab), 15, "no doubt")

@@ -153,7 +153,7 @@ def test_no_switchover_goes_to_a_new_replica_while_the_subscriber_is_idle(lab, r
         assert refused.returncode != 0 and "logical slot" in refused.stdout + refused.stderr
         assert lab.wait_for_primary() == primary
         # A replica may ask a primary that has died for its slots, before it misses the stream.
-        log, in_vain = lab.nodes[other].log, f'could not ask "{primary}" for its logical slots'
+        log, in_vain = lab.nodes[other].log, f'could not read the logical slots of "{primary}"'
         asked = log.read_text().count(in_vain)
         lab.net.close_port(primary, other, 5432)
         lab.wait_for(lambda: log.read_text().count(in_vain) > asked, "a question in vain")
@@ -200,7 +200,7 @@ def test_a_list_of_all_members_stops_no_rows_and_list_says_who_is_awaited(lab, r
     away = lab.replicas()[0]
     lab.stop_daemon(away)
     add_rows(lab, "awaited")
-    wait_for_words(lab, f'the subscriber of the slot "{SLOT}" waits for "{away}"')
+    wait_for_words(lab, f'the subscriber of the slot "{SLOT}" is waiting for "{away}"')
     assert ("awaited", 0) not in reader.rows()
     lab.recover()
     reader.assert_has_each_row_once()
@@ -229,7 +229,7 @@ def test_in_strict_mode_the_subscriber_gets_nothing_that_only_the_primary_has(la
     lab.patch_config({MANAGE: True, "synchronous_mode_strict": True})
     wait_for_copies(lab)
     primary = lab.wait_for_primary()
-    log, waits = lab.nodes[primary].log, f'the subscriber of the slot "{SLOT}" waits for'
+    log, waits = lab.nodes[primary].log, f'the subscriber of the slot "{SLOT}" is waiting for'
     told = log.read_text().count(waits)
     for name in lab.replicas():
         lab.net.cut_port(primary, name, 5432)
@@ -253,12 +253,12 @@ def test_a_lost_slot_is_told_until_it_is_back_and_a_dropped_one_takes_its_copies
     assert 'no usable copy of the logical slot "cdc"' in refused.stdout + refused.stderr
     lab.ctl("failover", "--candidate", lacking, "--force")
     lab.wait_until_healthy()
-    wait_for_words(lab, 'no logical slot "cdc" came through a failover')
+    wait_for_words(lab, 'the logical slot "cdc" did not survive a failover')
     wait_for_words(lab, "unless you switch over to a replica that has a ready copy")
     lab.wait_for((lab.nodes[lacking].data / "pg_replslot/cdc/pgbaton.unready").exists, "its note")
     lab.kill_daemon(lacking)
     lab.recover()
-    wait_for_words(lab, 'no logical slot "cdc" came through a failover')
+    wait_for_words(lab, 'the logical slot "cdc" did not survive a failover')
     lab.wait_for(lambda: not is_unready(lab, old), "a replica that has looked")
     hand_over(lab, old)
     assert kind(lab, old, "cdc") == "logical"
@@ -280,7 +280,7 @@ def test_a_former_primary_keeps_a_slot_that_the_next_one_has_never_heard_of(lab,
     wait_for_copies(lab)
     old = hand_over(lab, lab.replicas()[0])
     lab.patch_config({"ignore_slots": None})
-    wait_for_words(lab, f'{old}: the primary lacks the logical slot "new"')
+    wait_for_words(lab, f'{old}: the primary is missing the logical slot "new"')
     assert kind(lab, old, "new") == "logical"
     lab.patch_config({"member_slots_ttl": 1})
     lab.wait_for(lambda: kind(lab, old, "new") == [], "the end of the copy")
@@ -339,4 +339,4 @@ def test_a_replica_that_cannot_ask_for_the_slots_gives_the_reason():
         hba.write_text(f"host all all {replica.address}/32 reject\n" + hba.read_text())
         lab.sql(None, "SELECT pg_reload_conf()")
         lab.wait_for(lambda: is_unready(lab, replica.name), "a refused login")
-        wait_for_words(lab, "does not tell its logical slots")
+        wait_for_words(lab, "cannot read the logical slots of")

@@ -86,7 +86,8 @@ def test_without_room_for_both_the_only_copy_of_a_site_waits_and_says_so(remedy)
             os.posix_fallocate(filler.fileno(), 0, volume.f_bavail * volume.f_frsize - (40 << 20))
         lab.start()
         lab.wait_for(
-            lambda: "no room for a clone" in lab.ctl("list", check=False).stdout, "the reason"
+            lambda: "not enough disk space to clone" in lab.ctl("list", check=False).stdout,
+            "the reason"
         )
         lab.wait_for(lambda: count(lab) == ROWS, "the old rows")
         if remedy == "room":

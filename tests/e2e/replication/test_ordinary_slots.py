@@ -142,7 +142,7 @@ def test_an_idle_slot_refuses_nothing_and_its_loss_is_reported_until_it_is_accep
         return [json.loads(line) for node in lab.nodes.values() for path in node.home.glob("told")
                 for line in path.read_text().splitlines(keepends=True) if line.endswith("\n")]
 
-    lost, finding = 'the logical slot "idle" was lost', 'no logical slot "idle" came through'
+    lost, finding = 'the logical slot "idle" was lost', 'the logical slot "idle" did not survive'
     for node in lab.nodes.values():
         node.change_settings({"on_event": f"cat >>{node.home}/told"})
     lab.ctl("reload", "demo", "--force")
@@ -187,7 +187,7 @@ def test_without_its_copy_a_slot_with_a_reader_refuses_planned_changes_but_no_fa
         assert lab.ctl("ok-to-stop", old, check=False).returncode == 1
         lab.wait_for(lambda: lab.members()[old].get("has_consumed_slots"), "its status")
         refused = lab.ctl("demote-cluster", "--restore-command", "false", check=False, on=old)
-        assert "would skip changes" in refused.stderr
+        assert "would miss changes" in refused.stderr
         refused = lab.ctl("switchover", "--candidate", new, "--force", check=False)
         assert refused.returncode != 0 and "ignore_slots" in refused.stdout + refused.stderr
         lab.kill_node(old)
@@ -197,7 +197,7 @@ def test_without_its_copy_a_slot_with_a_reader_refuses_planned_changes_but_no_fa
     lab.kill_daemon(lab.wait_for_primary())
     lab.recover()
     hand_over(lab, next(name for name in lab.replicas() if name != old))
-    wait_for_words(lab, 'no logical slot "held" came through')
+    wait_for_words(lab, 'the logical slot "held" did not survive')
     assert_connector_fails(lab, "held")
 
 
@@ -223,7 +223,7 @@ def test_one_restart_serves_all_slots_and_only_the_name_of_an_abandoned_slot_sta
         lab.wait_for(lambda: keeps_wal(lab, name, "first") is False, "only the name")
         lab.wait_for(lambda: kind(lab, name, "second") == [], "no copy of an ignored slot")
         lab.wait_for(lambda: lab.sql(name, f"SHOW {FEEDBACK}") == [("off",)], "no feedback")
-    wait_for_words(lab, 'a failover loses the logical slot "first"')
+    wait_for_words(lab, 'a failover would lose the logical slot "first"')
     lab.sql(None, "SELECT pg_drop_replication_slot('second')")
     old = hand_over(lab, lab.replicas()[0])
     assert_connector_fails(lab, "first")
@@ -238,7 +238,7 @@ def test_a_written_hot_standby_feedback_off_stays_and_the_name_is_blocked(lab):
     before, new = postmasters(lab), lab.replicas()[0]
     with connector(lab, "plain"):
         lab.wait_for(lambda: keeps_wal(lab, new, "plain") is False, "its name")
-        wait_for_words(lab, 'a failover loses the logical slot "plain"')
+        wait_for_words(lab, 'a failover would lose the logical slot "plain"')
         old = hand_over(lab, new)
     assert_connector_fails(lab, "plain")
     for name in lab.nodes:

@@ -128,8 +128,9 @@ def test_readers_that_do_not_confirm_are_not_waited_for(lab):
         hand_over(lab, candidate)
     lab.assert_nothing_lost(probe)
     log = lab.nodes[old].log.read_text()
-    assert len(re.findall("a reader that is not a member holds up the stop", log)) == 1
-    assert "hangs while it sends" not in log
+    told = "a replication client that is not a member is delaying the stop"
+    assert len(re.findall(told, log)) == 1
+    assert "hangs while sending" not in log
     lab.sql(old, "SELECT pg_drop_replication_slot('deaf')")
     lab.patch_config({"ignore_slots": None})
 
@@ -157,7 +158,7 @@ def test_256_slots_with_the_longest_names_go_on_where_their_readers_were(lab):
     lab.wait_for(lambda: all(len(slots(lab, name)) == 2 for name in lab.nodes), "no older slots")
     wanted = {name: {} for name in PHYSICAL_NAMES} | {name: LOGICAL for name in LOGICAL_NAMES}
     status, answer = lab.rest(old, "/config", "PATCH", {"slots": wanted | {"surplus": {}}})
-    assert status == 400 and "one slot too many" in answer, answer
+    assert status == 400 and "too many slots at" in answer, answer
     lab.patch_config({"slots": wanted})
     lab.wait_for(lambda: all(len(slots(lab, name)) == 258 for name in lab.nodes), "all slots")
     lab.sql(old, "CREATE TABLE orders (id int)")

@@ -146,7 +146,8 @@ def test_a_replica_that_lacks_a_tablespace_is_not_healthy_and_no_candidate():
         primary, name = lab.primary(), lab.replicas()[0]
         lab.sql(name, "CHECKPOINT")
         lose_tablespace(lab, name)
-        lab.wait_for(lambda: "lacks the files" in lab.ctl("list", check=False).stdout, "the reason")
+        lab.wait_for(lambda: "is missing the files" in lab.ctl("list", check=False).stdout,
+                     "the reason")
         lab.wait_for(lambda: lab.members()[name]["state"] == "streaming", "that it runs on")
         assert lab.status(name, "/replica") == 503
         body = {"leader": primary, "candidate": name}
@@ -163,7 +164,7 @@ def test_a_primary_that_lacks_a_tablespace_is_no_source():
         primary, [name] = lab.primary(), lab.replicas()
         [files] = (lab.node(primary).home / "far").iterdir()
         files.rename(files.parents[1] / "lost")
-        with awaiting(lab, name, "the source lacks the files of its tablespace"):
+        with awaiting(lab, name, "the source is missing the files of its tablespace"):
             reinit(lab, name)
         assert list((lab.node(name).home / "far").glob("PG_*/*/*"))
         with awaiting_clone(lab, name):
@@ -178,7 +179,7 @@ def test_no_rewind_removes_a_tablespace_that_the_new_primary_lacks():
         make_tablespaces(lab, "far")
         old, new, _, _ = diverge(lab)
         shutil.rmtree(next((lab.node(new).home / "far").iterdir()))
-        with awaiting(lab, old, "the source lacks the files of its tablespace"):
+        with awaiting(lab, old, "the source is missing the files of its tablespace"):
             lab.net.heal()
         assert list((lab.node(old).home / "far").glob("PG_*/*/*"))
 
@@ -199,9 +200,9 @@ def test_the_old_files_come_back_if_a_method_leaves_out_a_tablespace():
             f' -D "${{3#--datadir=}}" && rm -r {node.home}/far/PG_*')
         node.change_settings({"postgresql": {
             "create_replica_methods": ["own"], "own": {"command": f"sh {node.home}/copy"}}})
-        with awaiting(lab, name, "the old files are back"):
+        with awaiting(lab, name, "the old files were moved back"):
             lab.start(name)
-        assert "the copy lacks the files of the tablespace" in node.log.read_text()
+        assert "the copy is missing the files of the tablespace" in node.log.read_text()
         assert list((node.home / "far").glob("PG_*/*/*"))
 
 
@@ -257,7 +258,7 @@ def test_a_tablespace_that_was_copied_off_its_volume_starts_only_when_a_person_s
         net.run("cp", "-a", f"{volume}/.", str(folder))
         os.truncate(max(folder.glob("PG_*/*/*"), key=lambda file: file.stat().st_size), 8192)
         lab.start(name)
-        named = lab.wait_for(lambda: re.search(r'the copy is whole.* delete "([^"]+)"',
+        named = lab.wait_for(lambda: re.search(r'the copy is complete.* delete "([^"]+)"',
                                                lab.ctl("list", check=False).stdout), "the way on")
         assert not (node.data / "postmaster.pid").exists()
 

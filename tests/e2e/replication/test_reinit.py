@@ -72,8 +72,9 @@ def test_a_clone_is_made_again_if_a_database_was_copied_meanwhile(lab):
     lab.wait_until_healthy()
     assert lab.sql(f"{dsn(node.address)} dbname=twin", COUNT) == [(0,)]
     assert "trying again: a database was created" in node.log.read_text()
-    assert "kept all the same" not in node.log.read_text()
+    assert "keeping this clone anyway" not in node.log.read_text()
     assert "may have wrong rows" not in node.log.read_text()
+    assert "may have incorrect rows" not in node.log.read_text()
 
 
 @pytest.mark.long
@@ -117,7 +118,7 @@ def test_the_old_files_go_before_the_disk_is_full_and_the_clone_goes_on():
         lab.wait_until_healthy()
         log = node.log.read_text()
         assert "deleting the old data directory now" in log
-        assert "cannot be made beside it" not in log and "clone failed" not in log
+        assert "cannot be created alongside it" not in log and "clone failed" not in log
 
 
 @pytest.mark.long
@@ -135,7 +136,8 @@ def test_the_old_files_do_not_make_room_for_a_copy_that_has_met_a_damaged_page()
         lab.ctl("reinit", node.name, "--force")
         lab.wait_for(lambda: len(list(node.data.glob("*/base/*"))) > 1, "the second database")
         (node.home / "ballast").write_bytes(bytes(shutil.disk_usage(node.home).free - 35 * MB))
-        lab.wait_for(lambda: "the old files are back" in node.log.read_text(), "the old files")
+        lab.wait_for(lambda: "the old files were moved back" in node.log.read_text(),
+                     "the old files")
 
 
 @pytest.mark.long

@@ -88,7 +88,8 @@ def test_a_server_is_killed_if_other_files_are_mounted_over_its_own(lab):
     net.run("mount", "--bind", str(late), str(node.data))
     try:
         lab.wait_for(lambda: not os.path.exists(f"/proc/{postmaster}"), "the end of the server")
-        lab.wait_for(lambda: "another database has appeared" in node.log.read_text(), "the reason")
+        lab.wait_for(lambda: "a different database was mounted or copied" in node.log.read_text(),
+                     "the reason")
         lab.wait_for(lambda: "cannot be used" in lab.ctl("list").stdout, "a look at the new files")
     finally:
         net.run("umount", "--lazy", str(node.data))
@@ -236,7 +237,7 @@ def test_a_replica_is_cloned_from_one_that_is_tagged_for_it(lab):
     assert lab.rest(name, "/reinitialize", "POST", {})[0] == 200
     lab.wait_for(lambda: node.postmaster() not in (None, postmaster), "another postmaster")
     lab.wait_until_healthy()
-    assert f'clone: asked for, from "{source}"' in node.log.read_text()[log_size:]
+    assert f'clone: requested, from "{source}"' in node.log.read_text()[log_size:]
 
     # It is as good as any: it can be the primary.
     body = {"leader": primary, "candidate": name}
@@ -308,7 +309,8 @@ def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
         lab.wait_for_another_primary(old)
         lab.net.heal()
         lab.signal_daemon(old, signal.SIGCONT)
-        log, verdict = lab.node(old).log, 'has lost WAL|the lost WAL|WAL is damaged|"rewind" done'
+        log = lab.node(old).log
+        verdict = '(has|it) lost WAL|the lost WAL|WAL is damaged|"rewind" done'
         lab.wait_for(lambda: re.search(verdict, log.read_text()), "a verdict")
         assert '"rewind" done' not in log.read_text()
 
@@ -349,7 +351,7 @@ def test_a_read_error_before_a_rewind_costs_no_data_directory():
         lab.start(old)
         log = lab.node(old).log
         lab.wait_for(lambda: "action failed: rewind" in log.read_text(), "the error")
-        assert unreadable.name in log.read_text() and "needs a clone" not in log.read_text()
+        assert unreadable.name in log.read_text() and "must be cloned" not in log.read_text()
         unreadable.rmdir()
         lab.wait_until_healthy()
         assert "action: clone" not in log.read_text().split("action failed: rewind", 1)[1]
@@ -413,6 +415,6 @@ def test_a_rewind_keeps_no_blocks_that_were_written_without_wal(is_database):
         lab.start()
         lab.wait_until_healthy()
         if is_database:
-            assert "it needs a clone after all" in lab.node(old).log.read_text()
+            assert "it must be cloned instead" in lab.node(old).log.read_text()
         else:
             assert seen.stat().st_size == 0

@@ -104,7 +104,8 @@ def test_a_slot_whose_copy_was_not_ready_refuses_its_subscriber_until_it_is_back
     with lab.probe():
         subscriber.mark(lab, unready).touch()
         lab.ctl("failover", "--candidate", unready, "--force")  # A switchover is refused.
-        lab.wait_for(lambda: "came through a failover" in lab.ctl("list").stdout, "words about it")
+        lab.wait_for(lambda: "did not survive a failover" in lab.ctl("list").stdout,
+                     "words about it")
         # Until it asks the new primary, it may still apply what the old one has sent.
         lab.wait_for(lambda: refusal.search(log.read_text(), before), "its error")
         rows = len(reader.rows())
@@ -151,7 +152,7 @@ def test_a_slot_with_another_database_than_in_the_settings_is_told_and_keeps_its
     replica = lab.replicas()[0]
     lab.patch_config({"slots": {subscriber.SLOT: {"database": "template1"}}})
     try:
-        lab.wait_for(lambda: "another plugin or database" in lab.ctl("list").stdout, "words")
+        lab.wait_for(lambda: "a different plugin or database" in lab.ctl("list").stdout, "words")
         before = lab.sql(replica, subscriber.COPIES)
         with lab.probe():
             lab.wait_for(lambda: lab.sql(replica, subscriber.COPIES) > before, "a copy that moves")
@@ -205,7 +206,8 @@ def test_a_subscriber_that_was_too_far_ahead_is_told_until_there_is_a_new_slot(l
     with contextlib.closing(lab.connect(primary)) as tenant:
         tenant.cursor().execute("BEGIN; SELECT txid_current()")
         lab.sql(primary, f"SELECT pg_drop_replication_slot(slot_name) {slot}")
-        lab.wait_for(lambda: says("waits for the end of open transactions"), "why there is none")
+        lab.wait_for(lambda: says("is waiting for open transactions to finish"),
+                     "why there is none")
     lab.wait_for(lambda: lab.sql(primary, f"SELECT 1 {slot} AND NOT active"), "a new slot")
     lab.wait_for(lambda: f'"{subscriber.SLOT}"' not in lab.members()[primary].get("problem", ""),
                  "no more words about it")

@@ -112,7 +112,7 @@ def test_a_primary_that_is_back_in_time_with_the_most_wal_neither_goes_on_nor_pa
         lab.start(node.name)
         successor = lab.wait_for_primary()
         assert successor != node.name
-        assert f'"{node.name}" has other WAL' in lab.node(successor).log.read_text()
+        assert f'"{node.name}" has different WAL' in lab.node(successor).log.read_text()
         expect_no_reads_until_reinit(lab, node)
 
 
@@ -188,7 +188,7 @@ def expect_kept_files(lab, node):
     known = len(node.log.read_text())
     lab.start(node.name)
     lab.wait_for(is_named, "that advice after a restart")
-    assert "has other WAL" not in node.log.read_text()[known:]
+    assert "has different WAL" not in node.log.read_text()[known:]
     lab.wait_for(lambda: node.postmaster() is None, "the stop of its server")
     copy = node.home / "saved"
     subprocess.run(["cp", "-a", node.data, copy], check=True)

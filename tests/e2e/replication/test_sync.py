@@ -50,7 +50,8 @@ def test_commits_do_not_wait_for_a_name_that_another_machine_uses_too(lab):
     try:
         only_other = [(f'ANY 1 ("{other}")',)]
         lab.wait_for(lambda: lab.sql(primary, "SHOW synchronous_standby_names") == only_other, "it")
-        lab.wait_for(lambda: "two machines stream" in lab.ctl("list").stdout, "a word about it")
+        lab.wait_for(lambda: "two machines are streaming" in lab.ctl("list").stdout,
+                     "a word about it")
     finally:
         receiver.kill()
         receiver.wait()
@@ -83,7 +84,7 @@ def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up
             *has_slot * [f"--slot={replicas[0]}"]])
         try:
             lab.sql(primary, "CREATE TABLE confirmed ()")
-            told = f'end or rename "{replicas[0]}" from'
+            told = f'terminate or rename the connection "{replicas[0]}" from'
             lab.wait_for(lambda: all(told in json.dumps(lab.rest(name, "/cluster")).replace("\\", "")
                                      for name in replicas), "a warning on all nodes")
             # The warning may be from a look before the commit, and a later position is not.
@@ -137,7 +138,7 @@ def test_commits_that_wait_for_a_checkpointer_are_told(lab):
             lab.net.cut_port(primary, name, POSTGRES_PORT)
         client = lab.net.popen("client", [
             POSTGRES_PROGRAMS / "psql", "-Xq", dsn(lab.node(primary).address), "-c", "CREATE TABLE waits ()"])
-        lab.wait_for(lambda: "the checkpointer hangs" in lab.ctl("list").stdout, "the reason")
+        lab.wait_for(lambda: "the checkpointer is hung" in lab.ctl("list").stdout, "the reason")
     finally:
         os.kill(checkpointer, signal.SIGCONT)
     assert client.wait(timeout=60) == 0
@@ -183,7 +184,7 @@ def test_commits_do_not_wait_for_a_replica_that_lacks_its_required_watchdog(lab)
     lab.ctl("reload", "demo", lacking, "--force")
     only_other = [(f'ANY 1 ("{other}")',)]
     lab.wait_for(lambda: lab.sql(primary, "SHOW synchronous_standby_names") == only_other, "it")
-    assert "its watchdog is required and does not work" in lab.ctl("list").stdout
+    assert "its watchdog is required, but is not working" in lab.ctl("list").stdout
     lab.node(lacking).change_settings({"watchdog": {"mode": "off"}})
     lab.ctl("reload", "demo", lacking, "--force")
     lab.wait_until_synchronous()
@@ -226,7 +227,7 @@ def test_names_that_were_empty_for_a_moment_while_commits_waited_end_the_proof()
         log = lab.node(primary).log
         # The daemon cannot tell this from two reloads, between which the names were empty.
         lab.wait_for(lambda: lab.sql(primary, "SELECT pg_reload_conf()")
-                     and "while commits waited" in log.read_text(), "a doubt")
+                     and "while commits were waiting" in log.read_text(), "a doubt")
         lab.wait_for(lambda: "every commit waits" in lab.ctl("list").stdout, "a later status")
         lab.kill_node(primary)
         lab.wait_for(lambda: "may lack commits" in lab.ctl("list", check=False).stdout, "no proof")
@@ -238,9 +239,9 @@ def test_a_subscription_whose_commits_do_not_wait_is_told(lab):
                   " WITH (connect = false, synchronous_commit = local)",
                   "ALTER SUBSCRIPTION s ENABLE"):
         lab.sql(lab.primary(), query)
-    lab.wait_for(lambda: "a subscription" in lab.ctl("list").stdout, "a warning")
+    lab.wait_for(lambda: "database or subscription" in lab.ctl("list").stdout, "a warning")
     lab.sql(lab.primary(), "ALTER SUBSCRIPTION s SET (synchronous_commit = on)")
-    lab.wait_for(lambda: "a subscription" not in lab.ctl("list").stdout, "no warning")
+    lab.wait_for(lambda: "database or subscription" not in lab.ctl("list").stdout, "no warning")
     lab.sql(lab.primary(), "ALTER SUBSCRIPTION s DISABLE")
 
 
@@ -282,7 +283,8 @@ def test_a_replica_says_that_its_log_ins_wait_for_a_lock_that_the_primary_has_re
         session.execute("ROLLBACK")
         watcher.execute("SELECT pg_reload_conf()")  # The daemon then tries a log-in at once.
         log = lab.node(replica).log
-        lab.wait_for(lambda: "end the oldest transactions" in log.read_text(), "a word about it")
+        lab.wait_for(lambda: "terminate the oldest transactions" in log.read_text(),
+                     "a word about it")
         watcher.execute("SELECT pg_wal_replay_resume()")
     lab.wait_until_healthy()
 
@@ -456,7 +458,8 @@ def promote_with_damaged_wal(lab, promotion):
             lab.wait_for(lambda: lab.sql(damaged, WAL_ENDS_WITH_PAGE) == [(True,)], "the segment")
         lab.kill_node(primary)
         promotion(lab, damaged)
-        lab.wait_for(lambda: re.search("has less WAL|has lost WAL", lab.ctl("list").stdout), "a word")
+        lab.wait_for(lambda: re.search("has less WAL|(has|it) lost WAL", lab.ctl("list").stdout),
+                     "a word")
 
 
 @pytest.mark.long
@@ -538,12 +541,12 @@ def test_a_forged_confirmation_is_told_until_postgresql_has_forgotten_it(lab):
         stream.send_feedback(write_lsn=1 << 50, flush_lsn=1 << 50, force=True)
         confirmed = "SELECT 1 FROM pg_stat_replication WHERE flush_lsn > pg_current_wal_lsn()"
         lab.wait_for(lambda: lab.sql(primary, confirmed), "the confirmation")
-        lab.wait_for(lambda: says("is not written yet"), "a warning")
+        lab.wait_for(lambda: says("was not written yet"), "a warning")
     lab.wait_for(lambda: not lab.sql(primary, confirmed), "the end of the connection")
-    lab.wait_while(lambda: says("is not written yet"), 2, "the warning stays")
+    lab.wait_while(lambda: says("was not written yet"), 2, "the warning stays")
     lab.ctl("restart", "demo", primary, "--force")
     lab.wait_until_healthy()
-    assert not says("is not written yet")
+    assert not says("was not written yet")
 
 
 def warns_of_option(lab):

@@ -94,7 +94,7 @@ def test_a_site_in_the_same_network_gets_no_warning(machines):
 
 def test_the_invitation_names_the_lines_and_the_option_that_adds_them(machines):
     said = read_invitation(machines["a1"], f"pgbatonctl invite-cluster b1 b1={FAR['b1']}")
-    assert f"will lack these lines:\n    {LINE}\n" in said
+    assert f"will be missing these lines for clients at this site:\n    {LINE}\n" in said
     site = make_site(machines, "b1", FAR["b1"], re.search("again with: (.+)", said)[1])
     assert_no_word(site)
     succeed(site, "pgbatonctl promote-cluster --force")

@@ -31,7 +31,7 @@ def test_the_primary_moves_between_sites_and_outlasts_the_loss_of_one():
         for words, said in (
             (("switchover", "--site", "dc9"), 'no member is in the site "dc9": a1 is in dc1'),
             (("switchover", "--site", "dc3"), "is a witness"),
-            (("switchover", "--site", there, "--candidate", "a1"), "exclude each other"),
+            (("switchover", "--site", there, "--candidate", "a1"), "cannot be used together"),
             (("edit-config", "-s", "synchronous_cross_site=remote"), "prefer_remote"),
         ):
             done = lab.ctl(*words, "--force", check=False)

@@ -75,7 +75,7 @@ def demote(lab, site):
 def wait_for_block(lab):
     log = lab.dir / "subscriber.log"
     lab.wait_for(lambda: "cannot use physical replication slot" in log.read_text(), "its error")
-    wait_for_words(lab, f'no logical slot "{SLOT}" came through a failover')
+    wait_for_words(lab, f'the logical slot "{SLOT}" did not survive a failover')
     assert kind(lab, lab.primary(), KEPT) == "logical"
 
 
@@ -111,7 +111,7 @@ def test_a_subscriber_that_was_not_ahead_goes_on_with_the_slot_that_was_kept():
             for name in SITE_A:
                 lab.kill_node(name)
         said = lab.ctl("promote-cluster", "--force").stdout
-        assert "may be ahead" in said and "went on without this cluster" in said
+        assert "may be ahead" in said and "later ran again without this cluster" in said
         add_rows(lab, "next", 100)
         wait_for_block(lab)
         for change in ("DISABLE", f"SET (slot_name = {KEPT})", "SET (failover = true)", "ENABLE"):
@@ -205,4 +205,4 @@ def test_a_copy_that_postgresql_cannot_move_without_a_slot_at_the_other_site_is_
         leader = standby_leader(lab)
         wait_for_copy(lab, leader)
         lab.ctl("edit-config", "--force", "-s", "standby_cluster.primary_slot_name=null")
-        wait_for_words(lab, f'{leader}: its copy of the logical slot "{SLOT}" keeps WAL')
+        wait_for_words(lab, f'{leader}: its copy of the logical slot "{SLOT}" retains WAL')

@@ -41,7 +41,7 @@ def test_the_views_follow_the_sites_of_setup_and_of_a_reload(machines):
     first = machines["n1"]
     nodes = [f"{name}={first.net.addresses[name]}@{site}" for name, site in SITES.items()]
     partial = said_by(first, "setup", *CODE, *nodes[:2], nodes[2].partition("@")[0])
-    assert "n3 has none" in partial and not (first.root / SETTINGS).exists()
+    assert "but n3 does not" in partial and not (first.root / SETTINGS).exists()
 
     commands = [first.popen("pgbatonctl", "setup", *CODE, "--witness", "n3", *nodes)]
     commands += [machines[name].popen("pgbatonctl", "join", *CODE, f"{net.SUBNET}1")

@@ -149,7 +149,7 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab.sql(primary, "ALTER SYSTEM SET default_transaction_read_only = on")
     lab.sql(primary, "SELECT pg_reload_conf()")
     lab.patch_config({"standby_cluster": follow(lab, SITE_B)})
-    lab.wait_for(lambda: "would lack the last commits" in lab.ctl("list").stdout, "a refusal")
+    lab.wait_for(lambda: "would miss the last commits" in lab.ctl("list").stdout, "a refusal")
     lab.net.heal()
     lab.wait_for(lambda: lab.members()[primary]["role"] == "standby_leader", "the demotion")
     lab.wait_for(lambda: all(lab.try_sql(name, slot) == [] for name in SITE_A), "the slot's end")
@@ -203,7 +203,7 @@ def test_a_demotion_does_not_succeed_while_the_other_site_lacks_commits(sites):
     lab = sites
     lab.patch_config({"primary_stop_timeout": 2})
     demote_while_the_line_stands_still(lab)
-    lab.wait_for(lambda: "lacks the last" in lab.ctl("list").stdout, "a warning")
+    lab.wait_for(lambda: "is missing the last" in lab.ctl("list").stdout, "a warning")
     assert all(member["role"] != "standby_leader" for member in lab.members().values())
     lab.ctl("promote-cluster", "--force")
     lab.wait_for(lambda: count(lab) == 2 * [[(300000,)]], "all rows on site A")
@@ -227,7 +227,7 @@ def test_the_successor_of_a_primary_that_is_lost_in_a_demotion_makes_the_same_ch
         lab.wait_until_replicated()
         lab.patch_config({"standby_cluster": follow(lab, SITE_B)})
         lab.kill_node(old)
-        lab.wait_for(lambda: "lacks the last" in lab.ctl("list").stdout, "a warning")
+        lab.wait_for(lambda: "is missing the last" in lab.ctl("list").stdout, "a warning")
         lab.net.heal()
         lab.ctl("promote-cluster", "--force")
         go_to_other_site(lab)
@@ -258,7 +258,8 @@ def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
     lab = sites
     primary = lab.primary()
     receivers = demote_while_the_line_stands_still(lab)
-    lab.wait_while(lambda: "hangs" not in lab.node(primary).log.read_text(), 3, "its patience")
+    log = lab.node(primary).log
+    lab.wait_while(lambda: not re.search("hangs|is hung", log.read_text()), 3, "its patience")
     for pid in receivers:
         os.kill(pid, signal.SIGCONT)
     go_to_other_site(lab)
@@ -280,12 +281,14 @@ def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
         for name in (old, new):
             lab.net.cut_port(name, lagging, POSTGRES_PORT)
         lab.ctl("switchover", "--leader", old, "--candidate", new, "--force")
-        lab.wait_for(lambda: re.search("next host is asked|diverged", log.read_text()), "a verdict")
+        lab.wait_for(lambda: re.search("trying the next host|diverged", log.read_text()),
+                     "a verdict")
         lab.sql(new, "CREATE TABLE rows (id int)")
         go_to_other_site(lab)
         is_there = "SELECT to_regclass('rows') IS NOT NULL"
         lab.wait_for(lambda: lab.try_sql("b1", is_there) == [(True,)], "the table on site B")
-        assert "diverged" not in log.read_text()
+        # The line about the lagging host is no verdict on this node.
+        assert not re.search("diverged(?! WAL; trying the next host)", log.read_text())
 
 
 @pytest.fixture
@@ -377,7 +380,8 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
     go_to_other_site(lab)
     if is_planned:
         lab.wait_for(lambda: count(lab) == [[(3,)]], "all rows on site A")
-        lab.wait_for(lambda: "has got no WAL" not in lab.ctl("list").stdout, "the end of the warning")
+        lab.wait_for(lambda: "has received no WAL" not in lab.ctl("list").stdout,
+                     "the end of the warning")
     else:
         demote()
         lab.wait_for(lambda: "diverged from timeline 10" in lab.ctl("list").stdout, "a word about it")
@@ -393,8 +397,9 @@ def test_a_site_that_was_promoted_for_a_test_says_that_it_follows_no_more(archiv
     lab.ctl("promote-cluster", "--force")
     lab.wait_until_healthy()
     lab.ctl("demote-cluster", "--force", "--restore-command", f"cp {lab.dir}/archive/%f %p")
-    lab.wait_for(lambda: "build this cluster anew" in lab.ctl("list").stdout, "a word about it")
-    assert "has got no WAL from the other cluster" in lab.ctl("promote-cluster", "--force").stdout
+    lab.wait_for(lambda: "rebuild this cluster" in lab.ctl("list").stdout, "a word about it")
+    said = lab.ctl("promote-cluster", "--force").stdout
+    assert "has received no WAL from the other cluster" in said
 
 
 @pytest.mark.long
@@ -412,7 +417,8 @@ def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
         lab.sql("a1", "SELECT pg_switch_wal()")
     write(lab, 1)
     lab.patch_config({"standby_cluster": {"restore_command": f"cp {archive}/%f %p"}})
-    lab.wait_for(lambda: "a promotion there would lose" in lab.ctl("list").stdout, "a warning")
+    lab.wait_for(lambda: "promoting the other cluster would lose" in lab.ctl("list").stdout,
+                 "a warning")
     lab.wait_for(lambda: "move --archive-async" in lab.ctl("list").stdout, "the advice")
     lab.kill_daemon("a1")  # The next one knows that the work is not done.
     archive.chmod(0o700)
@@ -444,7 +450,8 @@ def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promo
     go_to_other_site(lab)
     lab.ctl("promote-cluster", "--force")
     assert lab.sql(lab.primary(), "SELECT count(*) FROM rows") == [(11,)]
-    assert not any("somebody else started" in node.log.read_text() for node in lab.nodes.values())
+    foreign = "started outside of pgbaton|started externally"
+    assert not any(re.search(foreign, node.log.read_text()) for node in lab.nodes.values())
 
 
 @pytest.mark.long
@@ -459,7 +466,8 @@ def test_a_demotion_to_an_archive_does_not_end_without_the_primary():
         old = lab.primary()
         lab.patch_config({"standby_cluster": {"restore_command": f"cp {archive}/%f %p"}})
         lab.kill_node(old)
-        lab.wait_for(lambda: "may lack its last commits" in lab.ctl("list").stdout, "a warning")
+        lab.wait_for(lambda: "its last commits may be missing" in lab.ctl("list").stdout,
+                     "a warning")
         assert all(member["role"] != "standby_leader" for member in lab.members().values())
         lab.ctl("promote-cluster", "--force")
 
@@ -476,10 +484,11 @@ def test_a_site_that_stands_before_a_gap_in_the_archive_says_so(archived):
     lab.kill_node("a1")
     go_to_other_site(lab)
     lab.start()
-    lab.wait_for(lambda: "lacks WAL before timeline 2" in lab.ctl("list", check=False).stdout, "it")
+    lab.wait_for(lambda: "is missing WAL before timeline 2" in lab.ctl("list", check=False).stdout,
+                 "it")
     assert "--lose-commits" in lab.ctl("promote-cluster", "--force", check=False).stderr
     said = lab.ctl("promote-cluster", "--force", "--lose-commits").stdout
-    assert "a promotion here loses commits" in said
+    assert "a promotion here would lose commits" in said
 
 
 @pytest.mark.long

@@ -113,7 +113,7 @@ def test_tables_routes_and_metrics_tell_the_roles(sites):
 def test_a_switchover_is_not_told_as_a_time_without_writes(sites):
     leader, replica = settle(sites)
     sites.ctl("switchover", "--force")
-    says(sites, "why", f"Switchover from {leader} to {replica}", "a standby cluster takes none")
+    says(sites, "why", f"Switchover from {leader} to {replica}", "a standby cluster accepts none")
     says(sites, "why --all", "without a leader")
 
 
@@ -179,7 +179,7 @@ def test_the_loss_of_the_other_cluster_and_the_promotion_are_told(sites):
         browser.see("h1", f"{leader} is the standby leader, but it is not receiving WAL")
 
     sites.ctl("promote-cluster", "--force")
-    says(sites, "why", "The cluster was promoted", "the promotion of its cluster was asked for",
+    says(sites, "why", "The cluster was promoted", "the promotion of its cluster was requested",
          "commits that the other cluster had not sent")
 
 
