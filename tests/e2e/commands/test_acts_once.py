@@ -48,14 +48,14 @@ def test_recover_acts_on_the_node_of_the_command_line(cluster):
 def test_recover_does_not_guess_among_several_nodes(cluster):
     write_settings(cluster)
     done = cluster.ctl("recover", "--force")
-    assert done.returncode == 1 and "name it with -d HOST" in done.stderr
+    assert done.returncode == 1 and "specify -d HOST" in done.stderr
     assert cluster.changes == []
 
 
 def test_recover_refuses_another_node_at_the_address_of_its_own(cluster):
     write_settings(cluster, **own(cluster, "n3", "n1"))
     done = cluster.ctl("recover", "--force")
-    assert done.returncode == 1 and 'those of "n3", but "n1" answers' in done.stderr
+    assert done.returncode == 1 and 'belong to "n3", but "n1" responds' in done.stderr
     assert cluster.changes == []
 
 

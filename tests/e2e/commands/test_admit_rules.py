@@ -170,7 +170,7 @@ def test_a_removal_names_what_still_allows_and_one_missing_rule_stops_all(rules)
 def test_thousands_of_rules_are_copied_and_removed(rules):
     many = [*USUAL, *(f"hostssl db{n} app{n} samenet scram-sha-256" for n in range(2000))]
     rules.lines = many
-    rules.refuse(" ".join(f"203.0.113.{n}/32" for n in range(30)), "fewer and wider networks")
+    rules.refuse(" ".join(f"203.0.113.{n}/32" for n in range(30)), "fewer, larger networks")
     rules.admit("203.0.113.0/25")
     assert len(rules.lines) == len(many) + 2001
     rules.admit("--remove 203.0.113.0/25")

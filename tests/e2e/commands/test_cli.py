@@ -79,8 +79,8 @@ def test_check_finds_the_file_of_another_node_before_the_first_start(tmp_path, c
     result = cluster.ctl("check", "-q")
     assert result.returncode == 2
     assert "203.0.113.1 is not an address of this machine" in result.stdout
-    assert "raft.password: is that of the sample" in result.stdout
-    assert "every user of this machine can change it" in result.stdout
+    assert "raft.password: is the publicly known sample password" in result.stdout
+    assert "is writable by every user of this machine" in result.stdout
     assert list(tmp_path.iterdir()) == [cluster.settings]
 
 
@@ -238,26 +238,26 @@ def test_bash_completes_what_the_help_names(cluster, words, expected):
 
 
 @pytest.mark.parametrize("words, text", [
-    (["pause", "n2"], '"n2" is a member, not a cluster; the cluster is "demo"'),
-    (["edit-config", "ttl=5"], "write -s ttl=5"),
-    (["switchover", "demo", "n2", "--force"], "write --candidate n2"),
-    (["switchover", "--candidate", "--force"], "--candidate needs a value"),
-    (["lst"], 'Do you mean "list"?'),
-    (["switch"], 'Do you mean "switchover"?'),
+    (["pause", "n2"], '"n2" is a member, not a cluster; specify the cluster name "demo" first'),
+    (["edit-config", "ttl=5"], "use -s ttl=5"),
+    (["switchover", "demo", "n2", "--force"], "use --candidate n2"),
+    (["switchover", "--candidate", "--force"], "--candidate requires a value"),
+    (["lst"], 'Did you mean "list"?'),
+    (["switch"], 'Did you mean "switchover"?'),
     (["query"], "either --command or --file"),
-    (["query", "-c", "SELECT 1", "-r", "replica", "-m", "n2"], "exclude each other"),
-    (["reinit", "demo", "--force"], "No member was named"),
+    (["query", "-c", "SELECT 1", "-r", "replica", "-m", "n2"], "cannot be used together"),
+    (["reinit", "demo", "--force"], "No member was specified"),
     (["restart", "demo", "-r", "boss"], "the roles are leader, primary"),
     (["dsn", "-r", "boss"], "the roles are leader, primary"),
     (["restart", "other", "--force"], 'the nodes belong to cluster "demo", not "other"'),
-    (["list", "-f", "xml"], "give pretty, tsv, json or yaml"),
-    (["-d", "etcd://h:2379", "list"], "give the address of a node"),
-    (["list", "-c", "x.yml"], "-c belongs before the command"),
-    (["restart", "demo", "n2,n3", "--force"], "write names with spaces"),
-    (["edit-config", "ttl", "5"], "write each setting as -s KEY=VALUE"),
-    (["query", "SELECT", "1"], "write the statement behind -c"),
-    (["pause", "--config-file", "x.yml"], "--config-file belongs before the command"),
-    (["list", "--watch", "soon"], 'give seconds, such as 5'),
+    (["list", "-f", "xml"], "specify pretty, tsv, json or yaml"),
+    (["-d", "etcd://h:2379", "list"], "specify the address of a node"),
+    (["list", "-c", "x.yml"], "-c must come before the command"),
+    (["restart", "demo", "n2,n3", "--force"], "separate member names with spaces"),
+    (["edit-config", "ttl", "5"], "specify each setting as -s KEY=VALUE"),
+    (["query", "SELECT", "1"], "put the statement after -c"),
+    (["pause", "--config-file", "x.yml"], "--config-file must come before the command"),
+    (["list", "--watch", "soon"], 'specify seconds, such as 5'),
     (["status"], '"list" shows the members'),
     (["promote", "n2"], '"switchover" makes another member'),
 ])
@@ -270,12 +270,12 @@ def test_a_mistake_is_answered_with_what_would_be_right(cluster, words, text):
 
 def test_a_wrong_scheme_or_no_settings_at_all_are_explained(cluster):
     url = cluster["n1"].url
-    refused(cluster.ctl("-d", url.replace("http:", "https:"), "list"), "write http://")
+    refused(cluster.ctl("-d", url.replace("http:", "https:"), "list"), "specify http://")
     env = {"PATRONI_RESTAPI_CONNECT_ADDRESS": ""}
     if not pathlib.Path("/etc/pgbaton/pgbaton.yaml").exists():
         refused(cluster.ctl("list", env=env, settings=False), "use -c FILE or -d HOST")
     cluster.settings.write_text("etcd3: {hosts: '10.0.0.1:2379'}\n")
-    refused(cluster.ctl("list", env=env), "ctl.yaml names no node", "ctl.hosts")
+    refused(cluster.ctl("list", env=env), "ctl.yaml lists no nodes", "ctl.hosts")
 
 
 def test_all_settings_may_stand_in_variables(cluster):
@@ -496,7 +496,7 @@ def test_a_mistyped_answer_is_asked_again(cluster):
         'Error: member "n2" is not the leader of the cluster; the leader is "n1"',
         'Error: "n9" is not a member of the cluster; the members are: n1, n2, n3',
         'Error: member "n3" cannot take over: it is not reachable',
-        'Error: "some day" is not a time; write it as 2026-08-01T03:00+00:00',
+        'Error: "some day" is not a valid time; use the form 2026-08-01T03:00+00:00',
     ]
     assert '"ja" is neither yes nor no.\n' in out.stdout
     assert cluster["n1"].body("POST /switchover") == {
@@ -526,11 +526,11 @@ def test_an_unfinished_answer_aborts(cluster, answers):
 @pytest.mark.parametrize("words, text", [
     (["switchover", "--leader", "n2", "--force"], "is not the leader"),
     (["switchover", "--master", "n2", "--force"], "is not the leader"),
-    (["switchover", "--candidate", "n1", "--force"], "is the leader already"),
+    (["switchover", "--candidate", "n1", "--force"], "is already the leader"),
     (["switchover", "--candidate", "n9", "--force"], "the members are: n1, n2, n3"),
-    (["switchover", "--scheduled", "some day", "--force"], "is not a time"),
-    (["failover", "--force"], "needs a candidate"),
-    (["failover", "--candidate", "n1", "--force"], "is the leader already"),
+    (["switchover", "--scheduled", "some day", "--force"], "is not a valid time"),
+    (["failover", "--force"], "requires a candidate"),
+    (["failover", "--candidate", "n1", "--force"], "is already the leader"),
 ])
 def test_what_cannot_work_is_refused_before_it_is_sent(cluster, words, text):
     refused(cluster.ctl(*words), "Error: ", text)
@@ -598,7 +598,7 @@ def test_a_failover_in_a_pause_does_not_trust_that_the_primary_runs(cluster):
     cluster.view["pause"] = True
     cluster.answer_all("GET /config", 200, {"pause": True})
     said = well(cluster.ctl("failover", "--candidate", "n3", "--force"))
-    assert '"n2" has more WAL than "n3"' in said and "if the primary still runs" in said
+    assert '"n2" has more WAL than "n3"' in said and "if the primary is still running" in said
 
 
 def test_the_note_of_an_operation_is_written_again_if_the_node_was_not_ready(cluster):
@@ -624,7 +624,7 @@ def test_a_failover_names_a_node_that_has_more(cluster):
     cluster.view["members"][1].update(state="stopped", lag="unknown")
     for role in ("sync_standby", "replica"):
         cluster.view["members"][1]["role"] = role
-        assert '"n2" does not tell where its WAL ends, and may have more than "n3"' in well(
+        assert '"n2" does not report its WAL position, and may have more WAL than "n3"' in well(
             cluster.ctl("failover", "--candidate", "n3", "--force"))
 
 
@@ -680,9 +680,10 @@ def test_replicas_that_had_to_wait_for_the_leader_are_restarted_again(cluster):
     cluster["n3"].answers["GET /patroni"] = (200, STREAMING | {"pending_restart": True})
     out = well(cluster.ctl("restart", "demo", "--force"))
     assert cluster.changes == [f"{name} /restart" for name in ("n2", "n3", "n1", "n3")]
-    assert "restarted once more: n3\n" in out
+    assert "a lower value before the primary did: n3\n" in out
     cluster.view["members"][2]["state"] = "running"  # It had just been restarted.
-    assert "restarted once more: n3\n" in well(cluster.ctl("restart", "demo", "--force"))
+    assert "a lower value before the primary did: n3\n" in well(
+        cluster.ctl("restart", "demo", "--force"))
 
 
 def test_a_standby_cluster_is_told_that_the_other_site_needs_a_lower_value_first(cluster):
@@ -719,7 +720,7 @@ def test_restart_with_a_switchover_refuses_what_leaves_no_replica(cluster):
         assert cluster.changes == []
 
     cluster.view["members"][2]["state"] = "running"
-    is_refused('member "n3" does not stream from the primary', "without a replica")
+    is_refused('member "n3" is not streaming from the primary', "without a replica")
     cluster.view["members"][2]["state"] = "streaming"
     for member in cluster.view["members"][1:]:
         member["cannot_take_over"] = "is tagged nofailover"
@@ -751,7 +752,7 @@ def test_restart_narrows_to_pending_roles_and_any(cluster):
     well(cluster.ctl("restart", "demo", "--any", "--force"))
     assert sum(len(cluster[name].calls()) for name in ("n1", "n2", "n3")) == 3
     refused(cluster.ctl("restart", "demo", "n9", "--force"), '"n9" is not a member')
-    refused(cluster.ctl("restart", "demo", "-r", "chief", "--force"), 'no role "chief"')
+    refused(cluster.ctl("restart", "demo", "-r", "chief", "--force"), 'unknown role "chief"')
 
 
 def test_restart_waits_for_members_that_learn_late_that_it_is_pending(cluster):
@@ -887,8 +888,8 @@ def test_reinit_takes_replicas_only(cluster):
 
 
 @pytest.mark.parametrize("status, words", [
-    ({"state": "stopped", "role": "uninitialized"}, "is not rebuilt"),
-    ({"state": "running", "role": "primary"}, "is the leader now"),
+    ({"state": "stopped", "role": "uninitialized"}, "was not rebuilt"),
+    ({"state": "running", "role": "primary"}, "is now the leader"),
 ], ids=["failed", "promoted"])
 def test_reinit_does_not_say_that_it_is_completed_if_it_is_not(cluster, status, words):
     cluster["n3"].answers["POST /reinitialize"] = (200, "reinitialize started")
@@ -913,20 +914,20 @@ def test_a_member_is_removed_and_the_votes_are_shown(cluster):
         {"name": "n2", "in_raft": True, "voter": True, "witness": True},
         {"name": "n3", "in_raft": True, "voter": False, "fresh": True}]})
     out = well(cluster.ctl("member", "list"))
-    assert "1 of 2 voters are heard, and 2 are needed" in out
+    assert "1 of 2 voters are reachable, and 2 are needed" in out
     assert "not yet" in out
     cluster.answer_all("DELETE /members/n3", 200, "member removed")
     out = well(cluster.ctl("member", "remove", "n3", "--force"))
-    assert "raft.data_dir" in out and "not known whether n3 has a PgBouncer" in out
+    assert "raft.data_dir" in out and "could not check whether n3 runs PgBouncer" in out
 
     def removal(*poolers):
         """On a slow machine the command may not wait for the configuration."""
         cluster.answer_all("GET /config", 200, {"pgbouncer_nodes": poolers})
         tries = (well(cluster.ctl("member", "remove", "n3", "--force")) for _ in range(50))
-        return next(out for out in tries if "not known" not in out)
+        return next(out for out in tries if "could not check" not in out)
 
     out = removal("n2", "n3")
-    assert "pgbouncer disable` there" in out and "out of the clients' connection strings" in out
+    assert "pgbouncer disable` there" in out and "from the clients' connection strings" in out
     assert "PgBouncer" not in removal("n2")
     cluster.answer_all("DELETE /members/n1", 412, "it is the primary")
     refused(cluster.ctl("member", "remove", "n1", "--force"), "it is the primary")
@@ -937,26 +938,26 @@ def test_a_site_without_its_first_copy_is_not_promoted(cluster):
     del cluster.view["system_identifier"]
     for member in cluster.view["members"]:
         member["role"] = "replica"
-    refused(cluster.ctl("promote-cluster", "--force"), "no data yet that could be promoted")
+    refused(cluster.ctl("promote-cluster", "--force"), "this cluster cannot be promoted yet")
 
 
 @pytest.mark.parametrize("state", ["streaming", "running"])
 def test_a_promotion_warns_while_the_other_site_sends(cluster, state):
     cluster.view["members"][0].update(role="standby_leader", state=state)
     said = cluster.ctl("promote-cluster", answers="n\n").stdout
-    assert ("both clusters will have a primary" in said) == (state == "streaming")
+    assert ("both will have a primary" in said) == (state == "streaming")
 
 
 def test_a_demotion_says_what_it_gives_up(cluster):
     done = cluster.ctl("demote-cluster", "--host", "127.0.0.1", "--port", "1", answers="n\n")
-    assert "gives up the commits" in done.stdout + done.stderr
+    assert "commits that exist only on this cluster are lost" in done.stdout + done.stderr
 
 
 @pytest.mark.parametrize("name", ["n1", "n2"])
 def test_a_restart_of_the_primary_warns_in_an_operation(cluster, name):
     cluster.view["outlook"] = [{"code": "operation_unfinished", "subject": "upgrade"}]
     said = cluster.ctl("restart", "demo", name, answers="now\nn\n").stdout
-    assert ("may be lost when the upgrade goes on" in said) == (name == "n1")
+    assert ("may be lost when the upgrade continues" in said) == (name == "n1")
 
 
 def test_flush_forgets_schedules(cluster):
@@ -994,7 +995,7 @@ def test_pause_and_resume_change_the_configuration(cluster):
     refused(cluster.ctl("pause", "demo"), "Cluster is already paused")
     cluster.answer_all("GET /config", 200, {})  # It is about to end.
     assert "management is paused" in well(cluster.ctl("pause"))
-    assert "resumed\nBut the pause has not ended yet" in well(cluster.ctl("resume"))
+    assert "resumed\nHowever, the cluster is still paused" in well(cluster.ctl("resume"))
     assert cluster["n1"].body("PATCH /config") == {"pause": None}
     cluster["n1"].answers["PATCH /config"] = (503, "no leader")
     refused(cluster.ctl("resume"), "503")
@@ -1042,7 +1043,7 @@ def test_lost_fails_while_a_possible_loss_has_no_report(cluster):
     cluster.answer_all("GET /lost", 200, [])
     cluster["n3"].answers["GET /lost"] = (None, "")
     result = cluster.ctl("lost", "-f", "json")
-    refused(result, '"n3" has not reported what the change to epoch 5 has lost')
+    refused(result, '"n3" has not reported what was lost in the change to epoch 5')
     assert result.stdout == "[]\n"
     for time, status in (("2026-07-01T03:00:00+00:00", 1), ("2026-08-01T03:00:09+00:00", 0)):
         cluster["n3"].answers["GET /lost"] = (200, [{"time": time, "transactions": 7}])
@@ -1055,7 +1056,7 @@ def test_lost_fails_while_a_possible_loss_has_no_report(cluster):
 def test_the_steps_of_a_raised_ttl_are_told_and_its_correction_waits_only_for_one(cluster):
     cluster.answer_all("GET /config", 200, {"ttl": 2})
     cluster.answer_all("PATCH /config", 200, {})
-    assert "takes effect 23 s after the change. Until then ttl rises in steps" in well(
+    assert "takes effect 23 s after the change. Until then, ttl rises in steps" in well(
         cluster.ctl("edit-config", "-s", "ttl=10", "--force"))
     cluster.answer_all("GET /config", 200, {"ttl": 2000})
     cluster.view["ttl_change"] = {
@@ -1120,9 +1121,9 @@ def test_edit_config_applies_and_replaces_from_files(cluster):
     assert cluster["n1"].calls().count("PATCH /config") == sent
     refused(cluster.ctl("edit-config", "--apply", "/none/such", "--force"), "/none/such")
     part.write_text("- a\n- b\n")
-    refused(cluster.ctl("edit-config", "--replace", str(part), "--force"), "not a map")
+    refused(cluster.ctl("edit-config", "--replace", str(part), "--force"), "expected a YAML map")
     part.write_text("")
-    refused(cluster.ctl("edit-config", "--replace", str(part), "--force"), "has no settings")
+    refused(cluster.ctl("edit-config", "--replace", str(part), "--force"), "contains no settings")
 
 
 def give_state(cluster, cluster_id="5f0000aa01000001", lsn="0/9000148", config_version=1):
@@ -1146,7 +1147,7 @@ def make_dump(cluster):
 
 def test_the_state_is_a_text_that_people_can_read(dump):
     text = dump.read_text()
-    assert text.startswith("# What the cluster has decided")
+    assert text.startswith("# Cluster state, written by")
     state = yaml.safe_load(text)
     assert state["config"] == CONFIG and state["primary"] == "n1" and state["epoch"] == 17
     assert state["time"].startswith("2026-08-01T03:00:00")
@@ -1169,7 +1170,7 @@ def test_the_state_leaves_a_cluster_its_own_stanza(cluster, dump):
         "auto_backup": {"stanza": "production", "directory": "/srv/backup", "keep": 4},
         "postgresql": {"parameters": {"archive_command": "to production", "work_mem": "8MB"}}}
     dump.write_text(yaml.safe_dump(state))
-    assert "will archive into the stanza production" in cluster.ctl(
+    assert "will archive to the stanza production" in cluster.ctl(
         "state", "load", str(dump), answers="n\n").stdout
     cluster.answer_all("GET /config", 200, {"auto_backup": {"stanza": "staging"}})
     assert "its stanza staging" in well(cluster.ctl("state", "load", "--force", str(dump)))
@@ -1202,17 +1203,18 @@ def test_the_state_is_not_loaded_into_a_cluster_in_use(cluster, dump, new, text)
 def test_the_state_of_another_cluster_is_refused(cluster, dump):
     dump.write_text(dump.read_text().replace("scope: demo", "scope: other"))
     refused(cluster.ctl("state", "load", "--force", str(dump)),
-            'the file is of the cluster "other", and this one is "demo"')
+            'the file is from cluster "other", but this cluster is "demo"')
     dump.write_text("ttl: 30\n")
-    refused(cluster.ctl("state", "load", "--force", str(dump)), f"{dump}: this is no file of")
+    refused(cluster.ctl("state", "load", "--force", str(dump)), f"{dump} is not a file from")
 
 
 def test_other_data_than_those_of_the_state_have_to_be_meant(cluster, dump):
     give_state(cluster, "7700000001000001", lsn="0/8FFFFFF")
     refused(cluster.ctl("state", "load", str(dump), answers="n\n"),
-            "The data end before those of the file: at 0/8FFFFFF", "another node may have newer data")
+            "The data is older than the file: it ends at 0/8FFFFFF",
+            "another node may have newer data")
     cluster.view["system_identifier"] = "1"
-    refused(cluster.ctl("state", "load", str(dump), answers="n\n"), "another initdb has made them")
+    refused(cluster.ctl("state", "load", str(dump), answers="n\n"), "from a different initdb")
     assert "PATCH /config" not in cluster["n1"].calls()
 
 
@@ -1258,7 +1260,7 @@ def test_what_was_typed_is_kept_if_it_is_not_applied(cluster):
         for file in cluster.folder.glob("shown*"):
             file.unlink()
         result = cluster.ctl("edit-config", env=make_editor(cluster, text), answers=answers)
-        kept = refused(result, "the edited text is kept").split("--replace ")[1].strip()
+        kept = refused(result, "your edits were saved").split("--replace ")[1].strip()
         assert pathlib.Path(kept).read_text().endswith(text)
 
 
@@ -1276,7 +1278,7 @@ def test_edit_config_goes_on_if_somebody_has_changed_another_setting(cluster):
     for node in cluster.nodes.values():
         node.answers["GET /config"] = [node.answers["GET /config"], newest]
     cluster["n1"].answers["PATCH /config"] = [(412, "changed meanwhile"), (200, newest[1])]
-    refused(cluster.ctl("edit-config", "-s", "loop_wait=7", "--force"), "somebody else")
+    refused(cluster.ctl("edit-config", "-s", "loop_wait=7", "--force"), "changed concurrently")
     give_config(cluster)
     for node in cluster.nodes.values():
         node.answers["GET /config"] = [node.answers["GET /config"], newest]
@@ -1288,7 +1290,7 @@ def test_edit_config_goes_on_if_somebody_has_changed_another_setting(cluster):
 
 
 @pytest.mark.parametrize("code, text", [
-    (409, "somebody else"), (412, "somebody else"), (422, "ttl: 0 is below 1")])
+    (409, "changed concurrently"), (412, "changed concurrently"), (422, "ttl: 0 is below 1")])
 def test_edit_config_that_is_refused_is_a_failure(cluster, code, text):
     give_config(cluster)
     cluster["n1"].answers["PATCH /config"] = (code, "ttl: 0 is below 1")
@@ -1388,14 +1390,15 @@ def test_our_own_certificate_means_that_nodes_speak_tls(cluster):
 
 def test_upgrade_done_removes_what_is_old(cluster, tmp_path):
     make_upgraded(tmp_path, cluster.settings)
-    refused(cluster.ctl("upgrade", "--to", "18", "--done", "--force"), "does not run on this node yet")
+    refused(cluster.ctl("upgrade", "--to", "18", "--done", "--force"),
+            "is not running on this node yet")
     (tmp_path / "18/data/pgbaton.record").touch()
     well(cluster.ctl("upgrade", "--to", "18", "--done", "--force"))
     assert not (tmp_path / "15/data").exists() and (tmp_path / "18/data").exists()
     assert yaml.safe_load(cluster.settings.read_text())["postgresql"] == {
         "data_dir": str(tmp_path / "18/data"), "bin_dir": str(tmp_path / "18/bin")}
     assert [path.read_text() for path in (tmp_path / "raft").iterdir()] == ["new"]
-    refused(cluster.ctl("upgrade", "--to", "18", "--done"), "nothing left of an old version")
+    refused(cluster.ctl("upgrade", "--to", "18", "--done"), "no files of an old version are left")
 
 
 @pytest.mark.parametrize("left", ["global", None])
@@ -1487,7 +1490,8 @@ def serve(cluster, version):
 def test_a_node_does_not_go_back_alone(cluster, tmp_path):
     make_upgraded(tmp_path, cluster.settings)
     serve(cluster, 180001)
-    refused(take_back(cluster, tmp_path), "n1 serves with PostgreSQL 18 already. Let this node follow")
+    refused(take_back(cluster, tmp_path),
+            "n1 is already running PostgreSQL 18. To make this node follow")
     assert (tmp_path / "18/data").exists()
 
 
@@ -1496,7 +1500,7 @@ def test_a_node_that_was_away_when_the_others_went_back_follows_them(cluster, tm
     (tmp_path / "18/data/pgbaton.record").touch()
     take_control_away(tmp_path)
     serve(cluster, 150001)
-    assert "n1 serves with the old version already" in well(take_back(cluster, tmp_path))
+    assert "n1 is already running the old version" in well(take_back(cluster, tmp_path))
     assert not (tmp_path / "15/data").exists() and (tmp_path / "18/data").exists()
     assert [path.name for path in (tmp_path / "raft").iterdir()] == ["history.json"]
     assert yaml.safe_load(cluster.settings.read_text())["postgresql"]["data_dir"] == str(tmp_path / "15/data")
@@ -1504,7 +1508,7 @@ def test_a_node_that_was_away_when_the_others_went_back_follows_them(cluster, tm
 
 def test_the_way_back_is_the_same_command_on_a_node_that_has_not_left(cluster, tmp_path):
     stay_behind(tmp_path, cluster.settings)
-    assert "This node has its old version" in well(take_back(cluster, tmp_path))
+    assert "This node is on the old version" in well(take_back(cluster, tmp_path))
     assert (tmp_path / "18/data").exists()
 
 
@@ -1545,10 +1549,10 @@ def test_a_person_sees_what_the_node_has_before_it_goes_on_alone(cluster):
 def test_the_second_site_goes_on_with_a_standby_leader(cluster):
     """It streams from the first site, so nobody has to ask for a primary."""
     said = go_on_alone(cluster, {}, role="standby_leader", state="streaming")
-    assert "n1 is the standby leader" in said and "Every commit waits" not in said
+    assert "n1 is the standby leader" in said and "All commits wait" not in said
 
 
 @pytest.mark.parametrize("mode, waits", [(True, True), ("quorum", True), (False, False)])
 def test_a_recovery_tells_that_commits_wait_for_a_replica(cluster, mode, waits):
     said = go_on_alone(cluster, {"synchronous_mode": mode, "synchronous_mode_strict": True})
-    assert ("Every commit waits" in said) == waits
+    assert ("All commits wait" in said) == waits

@@ -58,15 +58,15 @@ DIALOGUES = {
     "switchover": (
         ["switchover"],
         [("Primary [n1]: ", "n2"), ('the leader is "n1"\nPrimary [n1]: ', ""),
-         ("Candidate ['n2', 'n3'] []: ", "n1"), ("is the leader already\nCandidate", "n3"),
+         ("Candidate ['n2', 'n3'] []: ", "n1"), ("is already the leader\nCandidate", "n3"),
          ("When should the switchover take place (e.g. ", "some day"),
-         ("is not a time; write it as 2026-08-01T03:00+00:00\nWhen", "now"),
+         ("is not a valid time; use the form 2026-08-01T03:00+00:00\nWhen", "now"),
          (SURE + "switchover cluster demo, demoting current leader n1? [y/N]: ", "ja"),
          ('"ja" is neither yes nor no.\n' + SURE, "y")],
         "POST /switchover", {"leader": "n1", "candidate": "n3", "prewarm": True}),
     "failover": (
         ["failover"],
-        [("Candidate ['n2', 'n3'] []: ", ""), ("needs a candidate", "n3"),
+        [("Candidate ['n2', 'n3'] []: ", ""), ("requires a candidate", "n3"),
          (SURE + "fail over to the asynchronous node n3? [y/N]: ", "yes"),
          (SURE + "failover cluster demo, demoting current leader n1? [y/N]: ", "Y")],
         "POST /failover", {"candidate": "n3"}),
@@ -74,7 +74,7 @@ DIALOGUES = {
         ["restart", "demo", "n2"],
         [("When should the restart take place (e.g. ", "2030-08-01 03:00"),
          (SURE + "schedule restart of members n2 at 2030-08-01T03:00:00+00:00? [y/N]: ", "y"),
-         ("version is below (e.g. 16.4) []: ", "new"), ("is not a version", "16.4")],
+         ("version is below (e.g. 16.4) []: ", "new"), ("is not a valid version", "16.4")],
         "POST /restart", {"schedule": "2030-08-01T03:00:00+00:00", "postgres_version": "16.4"}),
     "reload": (
         ["reload", "demo", "n2"], [(SURE + "reload members n2? [y/N]: ", "y")],
@@ -101,7 +101,8 @@ DIALOGUES = {
         ["demote-cluster", "--host", "10.0.1.1"], [(SURE + "demote cluster demo? [y/N]: ", "y")],
         "PATCH /config", {"standby_cluster": {"host": "10.0.1.1"}}),
     "recover": (
-        ["recover"], [("Is n2 to go on alone? [y/N]: ", "y")], "POST /recover", None),
+        ["recover"], [("Are both true, and should n2 continue alone? [y/N]: ", "y")],
+        "POST /recover", None),
 }
 
 
@@ -155,11 +156,12 @@ def test_a_cluster_is_set_up_by_questions(cluster, machine):
     with contextlib.closing(Net(("n1", "n2"))) as net, net.inside("n1"), \
             talk(cluster, "setup", settings="/var/lib/n1/pgbaton.yaml", machine=machine) as first:
         first.answer("Nodes [n1=10.77.0.1]: ", "n1 n2")
-        first.answer('"n1" is no node; give NAME=ADDRESS', "n1=10.77.0.1 n2=10.77.0.2")
-        first.answer("Add a third one", "n1=10.77.0.1 n2=10.77.0.2 n3=10.77.0.3")
+        first.answer('"n1" is not a valid node; specify NAME=ADDRESS',
+                     "n1=10.77.0.1 n2=10.77.0.2")
+        first.answer("Add a third node", "n1=10.77.0.1 n2=10.77.0.2 n3=10.77.0.3")
         first.answer("quorum or async [quorum]: ", "fast")
         first.answer("quorum or async [quorum]: ", "")
-        first.see("Ctrl-C ends it.\n")
+        first.see("Ctrl-C revokes it.\n")
         code = re.search(r"this code: (\S+)", first.screen)[1]
         with talk(cluster, "join", "10.77.0.1", settings="/var/lib/n2/pgbaton.yaml",
                   machine=machine) as second:
@@ -169,7 +171,7 @@ def test_a_cluster_is_set_up_by_questions(cluster, machine):
         with talk(cluster, "join", "10.77.0.1", settings="/var/lib/n2/pgbaton.yaml",
                   machine=machine) as second:
             second.answer("Code: ", code)
-            second.see("expected are n2 at 10.77.0.2")  # Both terminals are on one machine.
+            second.see("expected nodes are n2 at 10.77.0.2")  # Both terminals are on one machine.
         first.answer("", CTRL_C)
         first.end()
     settings = pathlib.Path(machine[-1]) / "n1/pgbaton.yaml"
@@ -206,7 +208,7 @@ def test_adopt_names_the_parameters_that_postgresql_refuses(cluster, machine):
             "authentication": {"superuser": login, "replication": login}}}))
     with talk(cluster, "adopt", f"{cluster.folder}/patroni.yml",
               settings="/var/lib/new/pgbaton.yaml", machine=machine) as terminal:
-        terminal.see("PostgreSQL refuses this, so pgbaton leaves it out:\n")
-        terminal.answer("Ctrl-C ends it.", CTRL_C)
+        terminal.see("PostgreSQL rejects the following, so pgbaton omits it:\n")
+        terminal.answer("Ctrl-C revokes it.", CTRL_C)
     assert "max_conections" in terminal.screen and "work_memory" in terminal.screen
     assert "wal_keep_segments" not in terminal.screen  # It still works.

@@ -14,7 +14,7 @@ def with_pgbouncers(cluster, *names):
 
 def pooled(cluster, *words):
     result = cluster.ctl("dsn", "--via", "pgbouncer", *words)
-    assert result.returncode == 0 and "usual port" in result.stderr, result.stderr
+    assert result.returncode == 0 and "default port" in result.stderr, result.stderr
     return result.stdout.strip()
 
 
@@ -39,16 +39,16 @@ def test_the_string_names_only_the_nodes_with_a_pgbouncer(cluster):
 def test_node_postgres_gets_the_floating_address_if_each_node_has_a_pgbouncer(cluster):
     words = "dsn", "--via", "pgbouncer", "--driver", "node"
     with_pgbouncers(cluster, "n1", "n2", "n3")
-    refused(cluster.ctl(*words), "needs a floating address")
+    refused(cluster.ctl(*words), "requires a virtual IP")
     cluster.view["members"][0]["vip"] = "10.0.0.50"
     assert pooled(cluster, "--driver", "node") == "postgresql://10.0.0.50:6432/postgres"
     with_pgbouncers(cluster, "n1", "n2")
-    refused(cluster.ctl(*words), "a PgBouncer on each node")
+    refused(cluster.ctl(*words), "and PgBouncer on each node")
 
 
 def test_a_cluster_with_neither_gets_an_error_and_no_string(cluster):
     with_pgbouncers(cluster)
-    for via, why in (("vip", "has no floating address"), ("pgbouncer", "pgbouncer enable")):
+    for via, why in (("vip", "has no virtual IP"), ("pgbouncer", "pgbouncer enable")):
         result = cluster.ctl("dsn", "--via", via)
         refused(result, why, "--all")
         assert result.stdout == ""
@@ -56,12 +56,12 @@ def test_a_cluster_with_neither_gets_an_error_and_no_string(cluster):
 
 def test_options_that_contradict_it_are_refused(cluster):
     for more in (["--all"], ["--role", "replica"], ["--member", "n2"]):
-        refused(cluster.ctl("dsn", "--via", "vip", *more), f"leave out {more[0]}")
+        refused(cluster.ctl("dsn", "--via", "vip", *more), f"omit {more[0]}")
     refused(cluster.ctl("dsn", "--all", "--driver", "node", "--role", "replica"), "port 5001")
 
 
 @pytest.mark.parametrize(("option", "value", "remedy"), [
-    ("--via", "haproxy", "that machine and port 5000"), ("--via", "address", "vip or pgbouncer"),
+    ("--via", "haproxy", "that machine, port 5000"), ("--via", "address", "vip or pgbouncer"),
     ("--via", "", "vip or pgbouncer"), ("--driver", "psycopg", "use --driver libpq")])
 def test_an_unknown_value_is_named_with_its_remedy(cluster, option, value, remedy):
     result = cluster.ctl("dsn", option, value)
@@ -85,20 +85,20 @@ def test_the_path_of_the_authority_is_escaped_only_where_needed(cluster, driver)
     (True, "", "", "--via vip or --all"),
     (False, "n1", "", "--via pgbouncer or --all"),
     (False, "", "", "--all"),
-    (True, "", "--role primary", "--via vip or --all in the place of --role"),
-    (True, "", "--member n1", "--via vip or --all in the place of --member"),
+    (True, "", "--role primary", "--via vip or --all instead of --role"),
+    (True, "", "--member n1", "--via vip or --all instead of --member"),
     (True, "n1", "--role replica", "--all --role replica"),
     (True, "n1", "--role any", "--all --role any"),
-    (True, "n1", "--member n2", "--all --role replica in the place of --member"),
+    (True, "n1", "--member n2", "--all --role replica instead of --member"),
     (True, "n1 n2 n3", "--driver node", "--via vip or --via pgbouncer"),
     (True, "n1", "--driver node", "--via vip"),
-    (False, "n1 n2 n3", "--driver node", "port 5000 of an HAProxy"),
-    (True, "", "--driver node -r replica", "port 5001 of an HAProxy, which leads to the replicas")])
+    (False, "n1 n2 n3", "--driver node", "HAProxy's port 5000"),
+    (True, "", "--driver node -r replica", "HAProxy's port 5001, which routes to the replicas")])
 def test_the_hint_names_only_what_fits(cluster, vip, pgbouncers, words, advice):
     if vip:
         cluster.view["members"][0]["vip"] = "10.0.0.50"
     with_pgbouncers(cluster, *pgbouncers.split())
-    assert f"For an application use {advice}." in screen(cluster, "dsn", *words.split())
+    assert f"For an application, use {advice}." in screen(cluster, "dsn", *words.split())
 
 
 def test_only_a_terminal_gets_a_hint_and_only_for_one_node(cluster):

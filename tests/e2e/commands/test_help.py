@@ -36,7 +36,7 @@ def test_a_command_says_what_it_is_for_with_an_example_and_its_danger(command):
 def test_help_lists_the_commands_in_groups_with_the_daily_ones_first():
     text = generate.output("pgbatonctl", "help")
     assert text == generate.output("pgbatonctl", "--help")
-    assert "\nCommands:\n\n Look at the cluster:\n  list " in text
+    assert "\nCommands:\n\n Inspect the cluster:\n  list " in text
     assert "\n\n Back up and restore:\n  backup " in text
 
 
@@ -48,7 +48,7 @@ def test_help_needs_no_settings_and_explains_a_subcommand_with_its_command(tmp_p
 def test_help_for_a_mistyped_command_names_the_right_one():
     result = subprocess.run([generate.BUILD / "pgbatonctl", "help", "swichover"],
                             capture_output=True, text=True, check=False)
-    assert result.returncode == 2 and 'Do you mean "switchover"?' in result.stderr
+    assert result.returncode == 2 and 'Did you mean "switchover"?' in result.stderr
 
 
 def test_setup_begins_with_the_options_of_the_quick_start_and_has_its_line_as_the_example():

@@ -67,7 +67,7 @@ def test_check_names_a_line_with_which_postgresql_would_not_start_again(lab):
         for command in ("list", "check"):
             wait_for_output(lab, command, r"auto.conf:\d+: invalid value for work_mem; correct")
         add("shared_preload_libraries = 'plpgsql, no_such'\n")
-        wait_for_output(lab, "check", '"no_such" is not installed', "PostgreSQL; first correct")
+        wait_for_output(lab, "check", '"no_such" is not installed', "PostgreSQL; first fix")
         # PostgreSQL calls these lines errors too, but starts with them.
         add("shared_preload_libraries = 'plpgsql'\ndefault_text_search_config = 'else.where'\n")
         wait_for_output(lab, "check", "restart of PostgreSQL; `pgbatonctl restart")
@@ -93,7 +93,7 @@ def test_why_tells_that_a_switchover_was_cancelled(lab):
     lab.ctl("switchover", "--force", "--scheduled", later.isoformat(timespec="seconds"))
     lab.wait_for(lambda: "scheduled_switchover" in lab.rest("n1", "/cluster")[1], "the schedule")
     lab.ctl("flush", "demo", "switchover")
-    wait_for_output(lab, "why", "a switchover was asked for, but it was not carried out: .*deleted")
+    wait_for_output(lab, "why", "a switchover was requested, but it was not carried out: .*deleted")
 
 
 def test_the_time_without_writes_includes_commits_that_wait_for_a_replica(lab):

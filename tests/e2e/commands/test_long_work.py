@@ -83,7 +83,7 @@ def test_the_help_says_when_work_counts(lab):
 
 
 @pytest.mark.parametrize("primary, words", [
-    ({"long_work": {"known": False}}, "no recent look"),
+    ({"long_work": {"known": False}}, "has not checked the sessions recently"),
     ({"role": "replica"}, "no primary is known"),
     ({"long_work": {"known": True, "count": 1, "text": "of \x1b[2J"}}, r"of \x1b[2J")])
 def test_defer_stops_no_primary_that_is_not_known_to_be_free(cluster, primary, words):
@@ -105,9 +105,10 @@ def test_an_index_build_is_named_and_why_tells_that_it_was_ended(lab):
             lab.ctl("restart", "demo", primary, on=replica, typed="now\nn\n", check=False),
             lab.ctl("ok-to-stop", "--wait", on=primary)]
         for done in asked:
-            assert re.search(f"Warning: long work runs on {primary}: {BUILD}.*invalid index",
+            assert re.search(f"Warning: long-running work on {primary}: {BUILD}.*invalid index",
                              done.stdout), done
-        assert "long work" not in lab.ctl("ok-to-stop", "--wait", "--defer", "0", on=replica).stdout
+        done = lab.ctl("ok-to-stop", "--wait", "--defer", "0", on=replica)
+        assert "long-running work" not in done.stdout
         assert not [each for each in lab.rest(primary, "/cluster")[1].get("findings", [])
                     if each["topic"] == "effects"]
 
@@ -115,8 +116,8 @@ def test_an_index_build_is_named_and_why_tells_that_it_was_ended(lab):
                       f"ok-to-stop --wait {primary}"):
             done = lab.ctl(*words.split(), "--defer", "0.5", on=replica, check=False)
             assert done.returncode == 1 and re.search(BUILD, done.stdout + done.stderr), done
-            assert "Waiting: long work" in done.stdout, done
-            assert re.search("--defer 0.5 is over: .*give more time", done.stdout + done.stderr)
+            assert "Waiting: long-running work" in done.stdout, done
+            assert re.search("--defer 0.5 timed out: .*allow more time", done.stdout + done.stderr)
         assert lab.epoch() == epoch and not build.done()
         assert SECRET not in str(lab.rest(replica, "/cluster"))
 
@@ -167,7 +168,7 @@ def test_a_deferred_switchover_lets_the_index_be_built(lab):
                  "switchover", "--force", "--defer", "2min"]
         with lab.net.popen(replica, words, env=clean_environment(), text=True,
                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as command:
-            assert any(line.startswith("Waiting: long work") for line in command.stdout)
+            assert any(line.startswith("Waiting: long-running work") for line in command.stdout)
             gate.execute("COMMIT")
             assert command.wait() == 0, command.stdout.read()
         build.result()
@@ -219,11 +220,11 @@ def test_a_migration_counts_after_a_minute_and_backups_and_idle_sessions_never(l
         assert not work(lab, sessions.primary).get("count") or migrates_for(55)
         for seconds in (30, 50):
             lab.wait_for(lambda seconds=seconds: migrates_for(seconds), "an older migration")
-        lab.wait_for(lambda: migrates_for(60) and "writing" in work(lab, "n1").get("text", ""),
+        lab.wait_for(lambda: migrates_for(60) and "a write" in work(lab, "n1").get("text", ""),
                      "the migration among the long work")
         told = work(lab, "n1")
         assert (told["count"], told["index_builds"]) == (2, 0) and SECRET not in told["text"]
-        assert re.fullmatch('a writing transaction of the role "app" .*; a statement of .*',
+        assert re.fullmatch('a write transaction of the role "app" .*; a statement of .*',
                             told["text"])
         lab.ctl("restart", "demo", sessions.primary, "--force")
-    assert "Repair" not in wait_for_story(lab, "n1", "restarted.*Ended: +a writing transaction")
+    assert "Repair" not in wait_for_story(lab, "n1", "restarted.*Ended: +a write transaction")

@@ -22,7 +22,7 @@ def test_wrong_input_does_not_wait(lab):
     done = lab.ctl("ok-to-stop", "--wait", "n9", check=False)
     assert done.returncode == 1 and "no such member" in done.stdout
     for words, remedy in (("--timeout 5", "add --wait"), ("--wait --timeout soon", "such as 30m"),
-                          ("--wait --timeout 0", "above 0"), ("n1 n2", "[MEMBER]")):
+                          ("--wait --timeout 0", "greater than 0"), ("n1 n2", "[MEMBER]")):
         done = lab.ctl("ok-to-stop", *words.split(), check=False)
         assert done.returncode == 2 and remedy in done.stderr, done
 
@@ -31,7 +31,7 @@ def test_no_second_node_may_stop_until_the_first_one_is_back(lab):
     down, other = lab.replicas()
     lab.stop_daemon(down)
     for name in (other, lab.wait_for_primary()):
-        wait_for_no(lab, name, f"no majority; {down} is down")
+        wait_for_no(lab, name, f"not have a majority; {down} is down")
     assert lab.ctl("ok-to-stop", "--wait", "--timeout", "1", on=other, check=False).returncode == 1
     lab.ctl("ok-to-stop", "--wait", on=down)
     lab.start(down)
@@ -45,7 +45,7 @@ def test_the_only_replica_that_streams_may_not_stop_until_the_other_one_does(lab
         lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication"
                          " WHERE application_name = %s", broken)
         for name in (last, primary):
-            wait_for_no(lab, name, f"on one machine only; {broken} does not stream")
+            wait_for_no(lab, name, f"on only one machine; {broken} is not streaming")
         lab.ctl("ok-to-stop", "--wait", on=broken)
     finally:
         lab.sql(primary, "ALTER ROLE replicator LOGIN")
@@ -75,7 +75,7 @@ def test_the_last_replica_that_streams_may_not_stop_in_strict_mode(lab):
     lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication"
                      " WHERE application_name = %s", broken)
     for name in (last, primary):
-        wait_for_no(lab, name, "every commit on")
+        wait_for_no(lab, name, "all commits on")
     lab.sql(primary, "ALTER ROLE replicator LOGIN")
     lab.ctl("ok-to-stop", "--wait", on=last)
     lab.stop_daemon(last)

@@ -27,8 +27,8 @@ def test_tls_enable_leaves_settings_that_the_section_would_spoil(cluster):
         "raft": {"self_addr": "127.0.0.1:2222", "data_dir": str(store), "password": "x" * 32}})
     cluster.settings.write_text(before)
     cluster.settings.chmod(0o600)
-    said = refused(cluster.ctl("tls", "enable", "--force"), "needs a raft.data_dir of at most")
-    assert said.count("stay as they are") == 1, said
+    said = refused(cluster.ctl("tls", "enable", "--force"), "requires a raft.data_dir of at most")
+    assert said.count("the settings are unchanged") == 1, said
     assert cluster.settings.read_text() == before
     assert not list(cluster.folder.glob("*.new"))
     assert cluster.changes == []

@@ -25,10 +25,10 @@ def run(file, *words, typed=""):
 
 @pytest.mark.parametrize("check", [[], ["--check"]])
 @pytest.mark.parametrize(("words", "typed", "error"), [
-    ("vip_hold_logins=maybe", "", 'vip_hold_logins: "maybe" is not right'),
-    ("tags.rack=7 vip_switchover=maybe", "", 'vip_switchover: "maybe" is not right'),
-    ("--apply -", "tls: {names: [{a: b}]}", "tls.names[0]: a map is not right"),
-    ("--apply -", "site: [dc1]", "site: a list is not right")])
+    ("vip_hold_logins=maybe", "", 'vip_hold_logins: "maybe" is not valid'),
+    ("tags.rack=7 vip_switchover=maybe", "", 'vip_switchover: "maybe" is not valid'),
+    ("--apply -", "tls: {names: [{a: b}]}", "tls.names[0]: a map is not valid"),
+    ("--apply -", "site: [dc1]", "site: a list is not valid")])
 def test_a_wrong_value_of_a_newer_key_changes_nothing(tmp_path, words, typed, error, check):
     file = make_file(tmp_path)
     before = file.read_text()

@@ -41,8 +41,8 @@ def test_keywords_take_any_case(cluster):
 def test_only_list_has_the_lines_about_finished_backups(cluster):
     cluster.view["backup"] = {"last": "2027-01-01T03:00:00+00:00", "running": True, "windows": [
         {"from": "2026-12-01T03:00:00+00:00", "to": "2027-01-02T03:00:00+00:00", "open": True}]}
-    assert "Restores work" in well(cluster.ctl("list"))
+    assert "You can restore to any time" in well(cluster.ctl("list"))
     for words in ("switchover", "reinit demo n3", "restart demo n3", "reload demo", "topology"):
         said = cluster.ctl(*words.split()).stdout
-        assert "| Member" in said and "being made" in said, said
+        assert "| Member" in said and "A backup is in progress" in said, said
         assert "03:00:00" not in said and "verified" not in said, said

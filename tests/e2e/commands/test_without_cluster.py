@@ -37,7 +37,7 @@ def test_no_command_crashes_without_settings_rights_or_a_daemon():
         machine = machines["n1"]
         assert_no_command_crashes(machine, CALLS + INVITATIONS)
         status, said = machine.run("pgbatonctl", "remove", "ha")
-        assert status == 1 and "has no settings" in said
+        assert status == 1 and "has no node settings" in said
         status, said = machine.run("pgbatonctl", "setup", f"n1={net.SUBNET}1")
         assert status == 0, said
         assert_no_command_crashes(machine, CALLS + INVITATIONS, *NOBODY)

@@ -53,7 +53,7 @@ def test_alter_system_is_named_and_its_remedy_works(lab):
     for words, error in (
             (["timezone"], "MEMBER:PARAMETER"), (["n9:timezone"], "n9"),
             ([f"{primary}:time zone"], "only letters"), ([f"{primary}:geqo"], "-p geqo=VALUE"),
-            ([f"{primary}:pg_hba"], "no edit"), ([good, "--take", good], "twice"),
+            ([f"{primary}:pg_hba"], "no manual edit"), ([good, "--take", good], "twice"),
             ([good, "-p", "geqo=off"], "other changes")):
         result = lab.ctl("edit-config", "--force", "--take", *words, check=False)
         assert result.returncode != 0 and error in result.stderr
@@ -129,4 +129,4 @@ def test_no_password_is_sent_from_a_node_whose_daemon_is_down(lab):
     lab.stop_daemon(replica)
     result = lab.ctl("edit-config", "--force", f"--take={primary}:geqo_seed", on=replica,
                      check=False)
-    assert result.returncode == 1 and "whose daemon runs" in result.stderr
+    assert result.returncode == 1 and "and a running daemon" in result.stderr

@@ -67,7 +67,7 @@ def test_a_query_that_holds_up_replay_is_named(lab):
         idle.cursor().execute("BEGIN; SELECT 1")
         reader.cursor().execute("BEGIN; SELECT * FROM report")
         lab.sql(primary, "DROP TABLE report")
-        words = f"(pid {reader.get_backend_pid()}) holds up its replay"
+        words = f"(pid {reader.get_backend_pid()}) is blocking WAL replay"
         said = assert_steady(lab, replica, words, 1)
         assert "max_standby_streaming_delay" in said
         assert "hot_standby_feedback" in said and "dead rows" in said

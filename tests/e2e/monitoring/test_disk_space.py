@@ -25,7 +25,7 @@ def crashed_by_a_full_disk(lab):
 
     def fails_to_start():
         lab.try_sql("n1", "SELECT pg_logical_emit_message(true, 'x', 'x'), pg_switch_wal()")
-        return "ended while it was starting" in node.log.read_text()[known:]
+        return "exited during startup" in node.log.read_text()[known:]
 
     try:
         lab.wait_for(fails_to_start, "a start that fails")

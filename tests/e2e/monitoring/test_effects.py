@@ -126,7 +126,7 @@ class TestIncidents:
         assert expect(lab, "damaged", "clients_fail")["level"] == "wrong"
         lab.wait_for(lambda: lab.rest("n1", "/cluster")[1]["verdict"]["level"] == "wrong", "wrong")
         assert "sound" not in effects(lab)
-        assert "an outage was found: clients_" in lab.ctl("why", "--all").stdout
+        assert "an outage was detected: clients_" in lab.ctl("why", "--all").stdout
         shown = json.dumps([lab.rest("n1", path) for path in ("/cluster", "/state", "/events")])
         for secret in SECRETS:
             assert secret in lab.nodes["n1"].log.read_text()
@@ -200,7 +200,8 @@ def test_a_copier_that_is_killed_is_replaced(whole_lab):
     lab = whole_lab
     copier, = copiers(lab)
     os.kill(copier, signal.SIGKILL)
-    lab.wait_for(lambda: "was started again" in lab.nodes["n1"].log.read_text(), "another one")
+    lab.wait_for(lambda: "exited, and was restarted" in lab.nodes["n1"].log.read_text(),
+                 "another one")
     flood(lab, "again", 10)
 
 

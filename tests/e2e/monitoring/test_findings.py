@@ -50,7 +50,7 @@ def test_one_problem_does_not_erase_another_and_each_can_be_accepted(lab: Lab) -
     expect(fsync_off="warning")
     lab.sql(primary, "SELECT pg_logical_emit_message(false, 'x', 'x'), pg_switch_wal()")
     expect(archive_fails="warning", fsync_off="warning")
-    lab.wait_for(lambda: re.search("archive_command fails.*; and fsync is off",
+    lab.wait_for(lambda: re.search("archive_command is failing.*; and fsync is off",
                                    problem(lab, asked, primary)), "both sentences")
 
     lab.ctl("edit-config", "--force", "-s", f"accept_findings=[fsync_off, archive_fails@{primary}]")

@@ -42,9 +42,9 @@ def test_disk_low_says_what_grows_and_only_check_names_the_table(lab):
     ballast = leave_free(lab.node("n1"), 70)
     try:
         found = lab.wait_for(grows, "the cause")
-        assert found["level"] == "warning" and "it is full in" in found["text"]
+        assert found["level"] == "warning" and "it will be full in" in found["text"]
         assert "runaway" not in str(lab.rest("n1", "/cluster")[1])
-        assert 'runaway in database "postgres" takes' in lab.ctl("check", check=False).stdout
+        assert 'runaway in database "postgres" uses' in lab.ctl("check", check=False).stdout
     finally:
         ballast.unlink()
 

@@ -116,7 +116,7 @@ def test_the_recipes_tell_of_a_failover_and_of_a_cluster_without_a_quorum():
         post = lab.wait_for(find_failover, "the failover")[0]
         assert (post["change"]["cause"], post["change"]["loss"]["state"]) == ("silent", "none")
         assert post["subject"] == f"pgbaton demo: Failover from {old} to {new}, nothing was lost"
-        assert f"Cause: {old}: it fell silent" in post["text"]
+        assert f"Cause: {old}: no other node could reach it" in post["text"]
         lab.wait_for(lambda: [finding for post in inbox.find(kind="verdict", level="warning")
                               for finding in post["findings"] if finding.get("member") == old],
                      "the warning")
@@ -124,7 +124,7 @@ def test_the_recipes_tell_of_a_failover_and_of_a_cluster_without_a_quorum():
         set_command(lab, MAIL)
         [last] = set(lab.nodes) - {old, new}
         lab.kill_node(new)
-        subject = f"pgbaton demo: Clients are not served, as {last} sees it"
+        subject = f"pgbaton demo: Clients are not served, as seen by {last}"
         mail = lab.wait_for(
             lambda: [mail for mail in inbox.mails if mail["Subject"] == subject], "the mail")[0]
         assert mail["To"] == "dba@example.org" and "\nwrong: " in mail.get_payload()
@@ -149,7 +149,7 @@ def test_a_command_that_hangs_holds_nothing_up_and_a_witness_tells_the_rest():
         teller = lab.wait_for(lambda: next(filter(has_command, ("n1", "n2")), None), "a run")
         [other] = {"n1", "n2"} - {teller}
         lab.stop_daemon(teller)
-        assert "on_event has failed" not in lab.nodes[teller].log.read_text()  # By its time limit.
+        assert "on_event failed" not in lab.nodes[teller].log.read_text()  # By its time limit.
         assert not has_command(teller)
         lab.kill_node(other)
         set_command(lab, WEBHOOK)

@@ -10,7 +10,7 @@ from routine_helpers import OF_THE_MACHINE
 IS_BARE = True
 DCS = {"ttl": 10, "synchronous_mode": "quorum"}  # With this ttl a busy machine is no fault.
 
-CUT_OFF = "backup has failed, and is tried again"  # A planned change may meet the first backup.
+CUT_OFF = "backup failed and will be retried"  # A planned change may meet the first backup.
 
 
 def take_warnings(lab, offsets):

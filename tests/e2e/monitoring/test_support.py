@@ -62,10 +62,10 @@ def test_the_file_has_each_part_and_no_secret(lab):
                              for log in (lab.nodes[primary].data / "log").iterdir()), "the log")
     with blocked_session(lab, primary) as pid:
         said, parts = collect(lab, primary, "whole.txt", "--full-logs")
-    assert "Logs may hold users' data" in said and "Logs may hold users' data" in parts["head"]
+    assert "may contain user data" in said and "may contain user data" in parts["head"]
     assert re.search(r"^ok +settings", parts["Findings"], re.MULTILINE)
     assert all(name in parts["Members"] for name in lab.nodes)
-    assert all(f"\n{name}:\n" in parts["What each node says"] for name in lab.nodes)
+    assert all(f"\n{name}:\n" in parts["What each node reports"] for name in lab.nodes)
     events = parts["Events of all nodes"]
     [change] = re.findall(r"the configuration \((.*)\) was changed by", events)
     assert set(change.split(", ")) == {"retry_timeout", "postgresql.parameters.work_mem"}
@@ -88,7 +88,7 @@ def test_statements_and_values_are_left_out_of_each_log(lab):
     said, parts = collect(lab, primary, "default.txt")
     assert not [part for part, text in parts.items() if "card-4711" in text or "::date" in text]
     assert parts["Log of PostgreSQL"].count("invalid input syntax for type date: *****") == 2
-    assert "--full-logs" in said and "Names in double quotes stay" in said
+    assert "--full-logs" in said and "Names in double quotes remain" in said
     assert "card-4711" in collect(lab, primary, "full.txt", "--full-logs")[1]["Log of PostgreSQL"]
     assert lab.ctl("support", "--no-logs", "--full-logs", check=False).returncode == 2
 
@@ -109,7 +109,7 @@ def test_it_works_with_nodes_down_and_with_settings_that_cannot_be_read(lab):
     lab.wait_for(lambda: events.exists() and b"(retry_timeout)" in events.read_bytes(), "the file")
     lab.kill_node(node.name)
     said, parts = collect(lab, node.name, "one-down.txt")
-    assert "answers of 2 nodes" in said
+    assert "responses of 2 nodes" in said
     assert parts["Events of all nodes"].count("(retry_timeout) was changed") >= 1
 
     for name in set(lab.nodes) - {node.name}:
@@ -120,7 +120,7 @@ def test_it_works_with_nodes_down_and_with_settings_that_cannot_be_read(lab):
     with open(node.data / "current_logfiles", "a", encoding="utf-8") as names:
         names.write(f"csvlog {lab.dir}/roots\n")
     said, parts = collect(lab, node.name, "all-down.txt")
-    assert "answers of 0 nodes" in said
+    assert "responses of 0 nodes" in said
     assert "(retry_timeout) was changed" in parts["Events of all nodes"]
     assert "ready to accept connections" in parts["Log of PostgreSQL"]
     assert "only for root" not in parts["Log of PostgreSQL"]

@@ -153,7 +153,7 @@ def test_a_client_that_stays_with_the_old_primary(lab: Lab) -> None:
         assert "execute CREATE TABLE" in lab.ctl("check", "--details", "-q", check=False).stdout
         is_named()
         said = lab.ctl("check", check=False).stdout
-        assert "clients write to this replica" in said and "CREATE TABLE" not in said
+        assert "clients are writing to this replica" in said and "CREATE TABLE" not in said
 
 
 @pytest.mark.long

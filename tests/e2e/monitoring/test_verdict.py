@@ -15,7 +15,7 @@ VIP = "10.77.0.50"
 DCS = {"port_probe_interval": 2,
        "postgresql": {"parameters": {"max_connections": 25, "log_connections": "on"}}}
 WAL = "SELECT pg_logical_emit_message(false, 'x', repeat('x', 1000000)) FROM generate_series(1, %s)"
-NEW_FINDINGS = "vip|connect to|pg_hba|refused|PgBouncer|locks|no reader|callback|cannot write"
+NEW_FINDINGS = "vip|connect to|pg_hba|refused|PgBouncer|locks|is inactive|callback|cannot write"
 
 
 @pytest.fixture(name="whole_lab", scope="module")
@@ -84,7 +84,8 @@ def test_connections_that_are_used_up(lab):
             return "are refused" in entry(lab, primary).get("problem", "")
 
         lab.wait_for(is_named, "a problem")
-        assert 'the role "app" has most' in expect(lab, primary, "new clients are refused", "wrong")
+        said = expect(lab, primary, "new clients are refused", "wrong")
+        assert 'the role "app" uses the most' in said
         assert lab.status(primary, "/primary") == 200
     expect_well(lab)
 
@@ -92,7 +93,8 @@ def test_connections_that_are_used_up(lab):
 def test_a_firewall_before_the_primary(lab):
     primary = lab.primary()
     with closed(lab, primary, POSTGRES_PORT):
-        assert "repair" not in expect(lab, primary, "no other node can connect to port", "wrong")
+        said = expect(lab, primary, "no other node can connect to port", "wrong")
+        assert not re.search(r"repair|\bfix\b", said), said
     expect_well(lab)
     # The knocks have started no process, not even with log_connections.
     replica = lab.nodes[lab.replicas()[0]]
@@ -107,7 +109,7 @@ def test_a_forgotten_slot_on_a_small_disk(lab):
     made = "SELECT 1 FROM pg_replication_slots WHERE slot_name = 'forgotten'"
     lab.wait_for(lambda: lab.sql(primary, made), "the slot")
     lab.sql(primary, WAL, 45)
-    expect(lab, primary, 'slot "forgotten" has no reader', "warning")
+    expect(lab, primary, 'slot "forgotten" is inactive', "warning")
     lab.patch_config({"slots": None})
     expect_well(lab)
 
@@ -157,7 +159,7 @@ def test_a_line_that_only_the_primary_has_in_pg_hba_conf(lab):
     lab.sql(primary, "SELECT pg_reload_conf()")
     expect(lab, replica, "(1 here, 2 there)", "warning")
     # The forecast says so only when the other replica has been found to lack the line too.
-    lab.wait_for(lambda: "But clients may then be kept out" in lab.ctl("list").stdout, "it")
+    lab.wait_for(lambda: "But clients may then be refused" in lab.ctl("list").stdout, "it")
     file.write_text(before)
     lab.sql(primary, "SELECT pg_reload_conf()")
     expect_well(lab)
@@ -190,7 +192,7 @@ def test_a_closed_rest_port_a_dead_pgbouncer_and_a_failing_callback(lab):
         expect(lab, replica, "no longer connect to its REST API", "warning")
 
     restart(lab, replica, {"postgresql": {"callbacks": {"on_start": "false"}}})
-    expect(lab, replica, "callback on_start has failed with exit status 1", "warning")
+    expect(lab, replica, "callback on_start failed with exit status 1", "warning")
     node = lab.nodes[replica]
     with pooler.pgbouncer(lab, replica, node.home, f"[databases]\n* = host={node.address}"):
         restart(lab, replica, {"postgresql": {"callbacks": None},
@@ -201,10 +203,10 @@ def test_a_closed_rest_port_a_dead_pgbouncer_and_a_failing_callback(lab):
         client = [str(POSTGRES_PROGRAMS / "psql"), dsn(node.address, pooler.PORT), "-cSELECT"]
         with lab.running("client", client, stdout=subprocess.DEVNULL):
             lab.wait_for(
-                lambda: "so it is paused" in lab.ctl("check", check=False, on=replica).stdout,
+                lambda: "PgBouncer is paused" in lab.ctl("check", check=False, on=replica).stdout,
                 "the pause")
         assert "problem" not in entry(lab, replica)
-    expect(lab, replica, "its PgBouncer does not listen", "warning")
+    expect(lab, replica, "its PgBouncer is not listening", "warning")
     restart(lab, replica, {"pgbouncer": None})
     expect_well(lab)
 
@@ -243,6 +245,7 @@ def test_check_names_what_may_be_meant(lab):
                      "ALTER DATABASE shop CONNECTION LIMIT 0;"
                      "ALTER DATABASE shop SET default_transaction_read_only = on")
     said = lab.ctl("check", check=False, on=primary).stdout
-    for words in ('"shop" takes no connections', '"shop" has default_transaction_read_only',
+    for words in ('"shop" does not accept client connections',
+                  '"shop" has default_transaction_read_only',
                   '"app" has expired'):
         assert words in said

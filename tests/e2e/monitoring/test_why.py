@@ -32,7 +32,7 @@ def announced(lab, name):
 def test_a_restart_of_the_primary_announces_no_loss(lab):
     primary = lab.primary()
     lab.ctl("restart", "demo", primary, "--force")
-    wait_for_output(lab, "why", f"Lost: +nothing: {primary} went on with its own files")
+    wait_for_output(lab, "why", f"Lost: +nothing: {primary} continued with its own files")
     assert not any(announced(lab, name) for name in lab.nodes)
 
 
@@ -61,7 +61,8 @@ def test_replicas_that_lag_are_no_way_out(lab):
 
     lab.net.cut(old)
     lab.kill_node(old)
-    wait_for_output(lab, "why", "No node is known to be primary", f"{old}: it fell silent",
+    wait_for_output(lab, "why", "No node is known to be primary",
+                    f"{old}: no other node could reach it",
                     r"Writes: +stopped at .*, for \d+\.\d s so far",
                     r"n\d: +lags more than maximum_lag_on_failover .*5\d+ kB behind")
     asked = lab.ctl("failover", "--candidate", replicas[0], check=False)
@@ -107,16 +108,17 @@ def test_a_loss_announces_itself_until_it_is_acknowledged(lab):
     lab.net.cut(old)
     new = lab.wait_for_another_primary(old)
     wait_for_output(lab, "list",
-                    rf"Lost in the change to epoch \d+: perhaps the last commits of {old}")
+                    rf"Lost in the change to epoch \d+: possibly the last commits of {old}")
     assert lab.ctl("lost", "-f", "json", check=False).returncode == 1
 
     lab.recover()
     loss = f"{LOST_ROWS} transactions that only {old} had"
-    wait_for_output(lab, "why", f"Failover from {old} to {new}", f"{old}: it ran, but was cut off",
+    wait_for_output(lab, "why", f"Failover from {old} to {new}",
+                    f"{old}: it was running, but cut off",
                     r"Writes: +stopped at .*, for \d+\.\d s\n", f"{new}: +was chosen",
                     f"Lost: +{loss}", f"{old}: rewind.*done after")
     wait_for_output(lab, "check", rf"warning +loss .*{loss}")
-    assert "was cut off" in lab.rest(new, "/history")[1][-1][2]
+    assert "but cut off" in lab.rest(new, "/history")[1][-1][2]
     assert re.search(rf"^pgbaton_lost_transactions\S* {LOST_ROWS}$", lab.rest(new, "/metrics")[1],
                      re.MULTILINE)
     report, = json.loads(lab.ctl("lost", "-f", "json").stdout)
@@ -163,9 +165,10 @@ def test_a_lost_node_loses_nothing_with_synchronous_commits(lab):
     lab.net.cut(old)
     lab.kill_node(old)
     new = lab.wait_for_another_primary(old)
-    wait_for_output(lab, "why", f"Failover from {old} to {new}", f"{old}: it fell silent",
+    wait_for_output(lab, "why", f"Failover from {old} to {new}",
+                    f"{old}: no other node could reach it",
                     r"Writes: +stopped at .*, for \d+\.\d+ s[.\n]",
-                    "Lost: +nothing that a client was told of: commits of")
+                    "Lost: +nothing that was acknowledged to a client: commits of")
     assert announced(lab, new) == []
 
 
