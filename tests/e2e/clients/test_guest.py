@@ -161,4 +161,4 @@ def test_strict_mode_without_a_replica_has_patronis_name_even_after_a_release():
         wait_for_names(f"ANY 1 ({PLACEHOLDER})")
         assert lab.node("n1").postmaster() == server
         log = lab.node("n1").log.read_text()
-        assert "somebody has set" not in log and "acknowledged without a standby" not in log
+        assert "the change is reverted" not in log and "acknowledged without a standby" not in log

@@ -83,11 +83,11 @@ def test_a_storm_lets_the_replicas_go_first_and_no_commit_ends_without_them(lab:
             for login in logins:
                 login.setblocking(False)
                 login.connect_ex((VIP, POSTGRES_PORT))
-        released = logged_at(lab, old, r"vip: \d+ logins have waited")
+        released = logged_at(lab, old, r"vip: \d+ logins were held")
         assert released - logged_at(lab, old, f'primary is serving: "{new}"') > 0.9
 
         lab.wait_while(lambda: not commits_alone(lab, new), JOINED, "commits that wait")
-        assert "are ahead of a synchronous replica" in lab.nodes[new].log.read_text()
+        assert "are queued ahead of a synchronous replica" in lab.nodes[new].log.read_text()
     run(lab, new, "iptables -w -F INPUT")
     lab.wait_for(lambda: lab.try_sql(new, "SELECT pg_current_xact_id()"), "a commit")
     lab.wait_until_synchronous()

@@ -58,7 +58,7 @@ def crowd(lab, name):
     turns = [int(ms) for ms in re.findall(r"not scheduled for (\d+) ms", logs)]
     print(f"gap {probe.longest_gap():.2f} s; slow turns in the logs: {sorted(turns)}")
     assert "cannot serve" not in logs
-    assert "a session does not end" not in logs
+    assert "a session does not exit" not in logs
     lab.assert_nothing_lost(probe)
 
 

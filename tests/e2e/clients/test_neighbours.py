@@ -231,7 +231,8 @@ def test_a_standby_cluster_gets_past_a_host_that_stays_silent():
             lab.wait_for(lambda: is_streaming(lab, "b1"), "a stream")
             lab.stop_daemon("a1")
             log = lab.node("b1").log
-            lab.wait_for(lambda: "does not answer the WAL receiver" in log.read_text(), "a warning")
+            lab.wait_for(lambda: "is not responding to the WAL receiver" in log.read_text(),
+                         "a warning")
             lab.start("a1")
             lab.wait_for_primary()
             lab.wait_for(lambda: is_streaming(lab, "b1"), "a new stream")
@@ -248,7 +249,7 @@ def remove(lab, name, scope, answers):
 def test_after_remove_on_every_node_a_new_cluster_begins_with_the_data():
     right = "demo\nYes I am aware\n"
     refusals = [
-        ("other", right, 'of the cluster "demo"'),
+        ("other", right, 'belongs to cluster "demo"'),
         ("demo", "other\n", "names specified do not match"),
         ("demo", "demo\nyes\n", "did not exactly type"),
         ("demo", "", "Aborted"),
@@ -259,7 +260,7 @@ def test_after_remove_on_every_node_a_new_cluster_begins_with_the_data():
         lab.sql(lab.primary(), "CREATE TABLE kept AS SELECT 1")
         lab.wait_until_replicated()
         old = lab.state("n1")["raft"]["cluster_id"]
-        assert "still runs" in remove(lab, "n1", "demo", right).stderr
+        assert "is still running" in remove(lab, "n1", "demo", right).stderr
         for name in [*lab.replicas(), lab.primary()]:
             lab.stop_daemon(name)
         for scope, answers, said in refusals:

@@ -70,8 +70,8 @@ def test_sessions_outlive_a_failover(lab):
     login = f"port={pooler.PORT} user={USER} password={PASSWORD}"
     with lab.haproxy(), pooler.pgbouncers(lab), pooler.pgbouncer(lab, "client", folder, databases):
         said = lab.ctl("check", check=False).stdout
-        assert "takes commands of the daemon" in said and "without short TCP keepalives" in said
-        assert "it was set up by hand, so nothing closes its port" in " ".join(said.split())
+        assert "accepts commands from the daemon" in said and "without short TCP keepalives" in said
+        assert "set up manually, so its port is not closed automatically" in " ".join(said.split())
         survivor = lab.nodes[lab.replicas()[0]].address
         sessions = [
             lab.connect(f"host={client} dbname=proxied {login}"),

@@ -119,8 +119,8 @@ def make_site():
 def test_all_databases_can_be_busy_through_one_node_and_direct_logins_still_work(site):
     """Each client waits for a lock, and so keeps its connection to the server."""
     said = site.ctl("pgbouncer enable --check")
-    assert "up to 2 connections to each database" in said and "up to 8 to one" in said
-    assert re.search("Warning: pools of 2 are small.*max_connections=200", said)
+    assert "up to 2 connections to each database" in said and "up to 8 to a database" in said
+    assert re.search("Warning: the pool size is only 2,.*max_connections=200", said)
     host = site.primary().name
     blocked = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'"
 
@@ -198,7 +198,8 @@ def test_a_reject_that_hides_a_line_is_told_before_the_question_and_is_a_warning
     found = wait_for(lambda: site.findings("n1").get("pooler_rule_hides"), "finding")
     assert found["Level"] == "warning"
     wait_for(lambda: not site.serves("n1"), "rejected login")
-    wait_for(lambda: "Warning: so it rejects" in site.ctl("pgbouncer enable --check"), "warning")
+    wait_for(lambda: "Warning: it therefore rejects" in site.ctl("pgbouncer enable --check"),
+             "warning")
     assert "PgBouncer" not in site.set_lines([*hiding, "host app1 app2 all reject"])
 
     site.set_lines([*old[:place + 1], GROUP_LINE, *old[place + 1:]])
@@ -214,7 +215,7 @@ def test_a_reject_that_hides_a_line_is_told_before_the_question_and_is_a_warning
 def test_a_silent_console_does_not_hold_ok_to_stop_up(site):
     succeed(site.first, f"kill -STOP $(cat /{pgbouncers.PID_FILE})")
     try:
-        assert "does not tell whether it has clients" in site.ctl("ok-to-stop --wait")
+        assert "could not check whether PgBouncer on" in site.ctl("ok-to-stop --wait")
     finally:
         succeed(site.first, f"kill -CONT $(cat /{pgbouncers.PID_FILE})")
 
@@ -253,7 +254,7 @@ def test_eight_busy_databases_wait_and_their_sessions_live_on(site):
     wait_for(lambda: count() < 70, "return of the reserves")
     for name in NAMES:
         succeed(site.machines[name], f"echo reserve_pool_size = 0 >>{LOCAL_INI}")
-        assert "unless your sizes" in site.enable(name)
+        assert "unless your pool sizes" in site.enable(name)
         wait_for(lambda: "reserve_pool_size|0|" in site.console(name, "SHOW CONFIG"), "reload")
 
     def all_wait():
@@ -272,7 +273,7 @@ def test_the_advice_for_small_pools_makes_them_larger(site):
     site.primary()
     succeed(site.first, f"sed -i /reserve_pool_size/d {LOCAL_INI}")
     said = site.enable("n1")
-    assert "up to 6 connections to each database" in said and "small" not in said
+    assert "up to 6 connections to each database" in said and "pool size is only" not in said
 
 
 @pytest.mark.long

@@ -27,5 +27,6 @@ def test_a_new_daemon_ends_no_client_of_that_entry():
             lab.kill_daemon(name)
             known = len(node.log.read_text())
             lab.start(name)
-            lab.wait_for(lambda: "clients are led to" in node.log.read_text()[known:], "a RELOAD")
+            lab.wait_for(lambda: "clients are routed to" in node.log.read_text()[known:],
+                         "a RELOAD")
             lab.wait_while(lambda: ask(report, WHERE) == node.address, 3, "the report goes on")

@@ -62,7 +62,8 @@ def test_a_statement_that_waits_in_a_switchover_does_not_run(lab, size):
     change.result(PATIENCE)
 
     error = bystander.exception(PATIENCE)
-    may_end_all = size > 4096 or "the kernel does not" in lab.nodes[old].log.read_text()
+    kernel_failed = "could not look up a connection in the kernel|the kernel could not close"
+    may_end_all = size > 4096 or re.search(kernel_failed, lab.nodes[old].log.read_text())
     assert error is None or (may_end_all and isinstance(error, psycopg2.Error))
     lab.wait_for(lambda: lab.try_sql(own, "SELECT 1"), "the end of the pause")
     lab.wait_for(lambda: f"|{shipped.VIP}|" not in console(lab, old, "SHOW CLIENTS"), "their end")

@@ -73,7 +73,7 @@ def test_a_pool_that_waits_for_a_lost_primary_is_freed(lab, aside):
     gentle = ends_single_clients()
     for name, words in ((asking, "idle clients of that database"), (other, "kill_on_failover")):
         said = " ".join(lab.ctl("check", on=name, check=False).stdout.split())
-        assert ("ends only the sessions that wait" if gentle else words) in said
+        assert ("disconnects only the sessions that are waiting" if gentle else words) in said
         assert ("keep its pool full" in said) == (name == other and not gentle)
     idle = {name: lab.connect(through(lab, name)) for name in (asking, other)}
     bystander = lab.connect(through(lab, asking, "template1"))
@@ -88,7 +88,7 @@ def test_a_pool_that_waits_for_a_lost_primary_is_freed(lab, aside):
         assert all(map(is_broken, stuck[other]))
         assert {ask(session, WHERE) for session in idle.values()} == {lab.nodes[new].address}
     else:
-        lab.wait_for(lambda: "2 connections still wait" in lab.nodes[other].log.read_text(),
+        lab.wait_for(lambda: "2 connections are still waiting" in lab.nodes[other].log.read_text(),
                      "the warning of a daemon that may not end them")
         assert not any(call.done() for call in stuck[other])
         lab.net.heal()
@@ -124,4 +124,4 @@ def test_the_next_daemon_resumes_a_database_that_was_killed(lab):
                     "-c", "KILL named", "pgbouncer")
     lab.start(name)
     wait_until_led(lab, name, lab.wait_for_primary(), "named")
-    assert "if that PAUSE was yours" in lab.nodes[name].log.read_text()
+    assert "if you paused them" in lab.nodes[name].log.read_text()

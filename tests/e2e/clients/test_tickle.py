@@ -194,7 +194,7 @@ def test_a_power_cut_ends_the_sessions_of_all_kinds_of_clients(lab: Lab) -> None
                  drops_invalid=("strict", VIP), on_a_node=(lab.replicas()[0], VIP),
                  on_the_other=(lab.replicas()[1], VIP)) as ways:
         wait_until_reported(lab, len(ways) * EACH)
-        assert "ends the dead sessions" in checked(lab)[0]
+        assert "resets the old primary's dead sessions" in checked(lab)[0]
         new = cut_power(lab)
         assert_all_fail(lab, ways)
     assert tickle(lab, new)["state"] == "on"
@@ -279,7 +279,7 @@ def test_a_failover_goes_on_if_the_segments_cannot_be_sent(lab: Lab) -> None:
         lab.wait_for(lambda: tickle(lab, new)["state"] == "failing", "the failure")
         assert lab.sql(dsn(VIP), "SELECT pg_is_in_recovery()") == [(False,)]
         [line] = checked(lab)
-        assert new in line and "look at the firewall" in line and "may hang" in line
+        assert new in line and "check the firewall" in line and "may hang" in line
 
 
 @pytest.mark.long

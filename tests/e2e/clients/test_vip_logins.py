@@ -185,7 +185,7 @@ def test_logins_of_all_kinds_of_clients_reach_the_next_primary(
         run(lab, name, "iptables -w -A INPUT -m conntrack --ctstate INVALID -j DROP")
         run(lab, name, f"iptables -w -A INPUT -i eth0 -s {lab.net.addresses['stranger']} -p tcp "
                        "-m conntrack --ctstate NEW -j REJECT --reject-with tcp-reset")
-    assert "wait for the next one" in checked(lab)[0]
+    assert "wait for the new primary" in checked(lab)[0]
     outside = [PLAIN, ("client", VIP6, POSTGRES_PORT), ("behind", VIP, POSTGRES_PORT),
                ("client", VIP, pooler.PORT), ("stranger", VIP, POSTGRES_PORT)]
     on_nodes = [(name, VIP, POSTGRES_PORT) for name in lab.nodes]
@@ -321,7 +321,7 @@ def test_a_thousand_connections_wait_and_go_on(lab: Lab) -> None:
             for _ in range(1000):
                 begin()
             lab.wait_for(lambda: count_waiting(lab, old) >= 1000, "the SYNs in the queue")
-        lab.wait_for(lambda: "vip: 1000 logins have waited" in lab.nodes[old].log.read_text(),
+        lab.wait_for(lambda: "vip: 1000 logins were held" in lab.nodes[old].log.read_text(),
                      "their release")
     finish(lab, begin_login(lab, PLAIN))
 
@@ -363,7 +363,7 @@ def test_if_the_kernel_refuses_the_switchover_goes_on_and_check_says_why(lab: La
     with all_queues_taken(lab, name):
         set_key(lab, name, None, "failing")
         [line] = checked(lab)
-        assert name in line and "no queue for packets" in line
+        assert name in line and "could not create a packet queue" in line
         switch_over(lab)
     set_key(lab, name, False, "off")
     set_key(lab, name, None, "on")
@@ -376,7 +376,7 @@ def test_if_the_firewall_stops_the_syn_the_client_repeats_it(lab: Lab) -> None:
         logins = begin_waiting(lab, old, [PLAIN])
     finish_all(lab, logins)
     lab.wait_for(lambda: hold_state(lab, old) == "failing", "the failure")
-    assert any("let the firewall pass" in line for line in checked(lab))
+    assert any("allow outgoing packets for the VIP" in line for line in checked(lab))
     lab.kill_daemon(old)
 
 

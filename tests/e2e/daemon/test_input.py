@@ -53,7 +53,7 @@ def test_programs_of_another_major_version_are_named_as_such(pair):
     pair.stop_daemon(name)
     node.change_settings({"postgresql": {"bin_dir": f"{found.stdout.strip()}/bin"}})
     pair.start(name)
-    both = f"the data are of PostgreSQL {version}, and the programs of 18"
+    both = f"the data directory is from PostgreSQL {version}, but the binaries are version 18"
     pair.wait_for(lambda: both in pair.ctl("list").stdout, both)
     pair.wait_for(lambda: f"initialized by PostgreSQL version {version}" in node.log.read_text(),
                   "both versions in the words of PostgreSQL")

@@ -48,7 +48,8 @@ def test_large_settings_arrive_whole():
 
         change = {"postgresql": {"parameters": PARAMETERS}}
         code, said = lab.rest(replica, "/config", "PATCH", change)
-        assert code == 400 and "postgresql.parameters: is too large; give at most 1000" in str(said)
+        assert code == 400
+        assert "postgresql.parameters: is too large; the limit is 1000" in str(said)
 
         fitting = dict(list(PARAMETERS.items())[len(PENDING) + 2:]) | PENDING
         lab.patch_config({"postgresql": {"parameters": fitting}})

@@ -70,7 +70,7 @@ def test_a_role_that_is_no_superuser_any_more_is_named_and_another_one_takes_its
         lab.kill_node(old)
         lab.start(old)
         lab.wait_for(lambda: lab.primary() is None and all(
-            f' {name}: "postgres" is no superuser' in lab.ctl("list", check=False).stdout
+            f' {name}: "postgres" is not a superuser' in lab.ctl("list", check=False).stdout
             for name in lab.nodes), "the cause in `list`")
         for name, node in lab.nodes.items():
             node.change_settings(
@@ -85,6 +85,7 @@ def test_a_restore_command_with_a_wrong_placeholder_does_not_keep_the_replicas_d
     dcs = {"postgresql": {"recovery_conf": {"restore_command": "cp /wal/$(date +%Y)/%f %p"}}}
     with BareLab(names=("n1", "n2"), dcs=dcs) as lab:
         lab.start()
-        lab.wait_for(lambda: "it ends PostgreSQL" in lab.ctl("list", check=False).stdout, "a word")
+        lab.wait_for(lambda: "it makes PostgreSQL exit" in lab.ctl("list", check=False).stdout,
+                     "a word")
         lab.wait_until_healthy()
         lab.ctl("switchover", "--force")

@@ -99,15 +99,16 @@ def restart_daemon(folder, service=SHIPPED, more_settings="", before=":", api=No
 ])
 def test_the_daemon_is_killed_only_if_it_cannot_replace_itself(tmp_path, service, before, signals):
     result = restart_daemon(tmp_path, service, before=before)
-    assert (result.returncode, result.stdout) == (0, "A new daemon runs on this node.\n"), result
+    assert result.returncode == 0, result
+    assert result.stdout == "A new daemon is running on this node.\n", result
     assert (tmp_path / "killed").read_text() == signals
     assert ("warnings" in result.stderr) == (KILL in signals)
 
 
 @pytest.mark.parametrize("service, more_settings, reason", [
-    (SHIPPED.replace("=active", "=inactive"), "", "does not run"),
-    (SHIPPED.replace("always", "no"), "", "PostgreSQL would end"),
-    (SHIPPED.replace("process", "control-group"), "", "PostgreSQL would end"),
+    (SHIPPED.replace("=active", "=inactive"), "", "is not running"),
+    (SHIPPED.replace("always", "no"), "", "PostgreSQL would stop"),
+    (SHIPPED.replace("process", "control-group"), "", "PostgreSQL would stop"),
     (SHIPPED, "log: {level: loud}\n", "loud"),
 ])
 def test_nothing_is_killed_if_no_new_daemon_would_take_over(
@@ -120,7 +121,7 @@ def test_nothing_is_killed_if_no_new_daemon_would_take_over(
 def test_a_daemon_that_refuses_the_installed_program_is_not_killed(tmp_path):
     before = 'note "$@"; echo "since 1; not replaced at 2" >answer'
     result = restart_daemon(tmp_path, OFFERS, before=before)
-    assert result.returncode == 1 and "the daemon keeps running" in result.stderr, result
+    assert result.returncode == 1 and "the old daemon keeps running" in result.stderr, result
     assert (tmp_path / "killed").read_text() == ASK
 
 

@@ -69,7 +69,7 @@ def test_the_shipped_samples_are_right(name, tmp_path):
     assert (done.returncode, done.stderr) == (0, "")
     file.chmod(0o644)
     done = run("--validate-config", file)
-    assert done.returncode == 0 and "warning: " in done.stderr and "use chmod o-rwx" in done.stderr
+    assert done.returncode == 0 and "warning: " in done.stderr and "run chmod o-rwx" in done.stderr
 
 
 @pytest.mark.parametrize("password", [PLACEHOLDER, "secret", "0123456789abcde", "abababababababababab"])
@@ -221,7 +221,8 @@ def test_a_missing_program_is_a_warning(write):
     file, line = write(r"bin_dir: .*", "bin_dir: /nowhere")
     done = run("--validate-config", file)
     assert done.returncode == 0
-    assert f"{file}:{line}: postgresql.bin_dir: this machine has no program /nowhere" in done.stderr
+    assert f"{file}:{line}: postgresql.bin_dir: the program /nowhere" in done.stderr
+    assert "does not exist on this machine" in done.stderr
 
 
 def test_a_file_that_is_not_there_is_named(tmp_path):
@@ -271,7 +272,8 @@ def test_settings_for_a_running_postgresql_need_only_the_other_nodes(server_port
         "username": "dba", "password": 'a "b'}
     assert made["bootstrap"]["dcs"]["postgresql"]["parameters"] == {"max_connections": 123}
 
-    assert "replication.password: is a sample password" in run("--validate-config", file).stderr
+    said = run("--validate-config", file).stderr
+    assert "replication.password: is a publicly known sample password" in said
     text = file.read_text().replace("change me", "8c2f51d07be94a3617f0d2c95be8a640")
     file.write_text(text.replace("password: secret", "password: 5d1e0b7a94c3"))
     done = run("--validate-config", file)

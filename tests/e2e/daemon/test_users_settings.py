@@ -66,7 +66,7 @@ def test_list_says_that_commits_wait_and_the_daemon_still_works(lab):
     set_names(lab, USERS_NAMES)
     lab.wait_for(lambda: "commit" not in problem(lab, new), "its end")
     lab.wait_until_healthy()
-    assert "somebody has set" not in lab.nodes[new].log.read_text()
+    assert "the change is reverted" not in lab.nodes[new].log.read_text()
 
 
 def test_synchronous_mode_replaces_the_names_while_it_is_on(lab):
@@ -93,7 +93,7 @@ def test_in_a_pause_alter_system_stays(lab):
     assert show(lab, primary, "synchronous_standby_names") == ""
     lab.ctl("resume", "--wait")
     wait_for_names(lab, primary, lambda names: names == USERS_NAMES, "the names of the settings")
-    told = "may set that parameter: synchronous_standby_names = ''"
+    told = "may be set only in the daemon's settings: synchronous_standby_names = ''"
     lab.wait_for(lambda: told in lab.nodes[primary].log.read_text(), "the line in the log")
 
 

@@ -645,7 +645,8 @@ class Lab:
         if self.status(replica, check) == 200:
             return True
         own = (self.members_seen_by(replica) or {}).get(replica, {})
-        return (any(words in own.get("problem", "") for words in ("wrong rows", "damaged pages"))
+        problem = own.get("problem", "")
+        return (any(words in problem for words in ("incorrect rows", "damaged pages"))
                 and self.status(replica, "/readiness") == 200
                 and (check == "/replica" or own["role"] == "quorum_standby"))
 

@@ -29,4 +29,4 @@ def test_check_sends_a_former_member_to_the_section_on_new_addresses():
         assert "New addresses" in said and "partner_may_have_moved" in said
         assert "change `name`" not in said and "correct raft.partner_addrs" not in said
         said = check(moved_addrs={"10.77.0.2:2222": "10.78.0.1:2299"})
-        assert "10.78.0.1:2299: the machine answers" in said and "may_have_moved" not in said
+        assert "10.78.0.1:2299: the machine is reachable" in said and "may_have_moved" not in said

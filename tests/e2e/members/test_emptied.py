@@ -35,10 +35,10 @@ def test_they_wait_and_recover_on_the_third_makes_all_whole(lab: Lab, keep_data:
     lab.wait_for(both_wait, "the reason")
     lab.wait_while(both_wait, 8, "no cluster begins")
     lab.start(third)
-    lab.wait_for(lambda: says(third, "too many voters were lost"), "the advice")
-    lab.wait_for(lambda: not says(emptied[0], "does not answer"), "the third to be heard")
+    lab.wait_for(lambda: says(third, "too many voters are lost"), "the advice")
+    lab.wait_for(lambda: not says(emptied[0], "is not responding"), "the third to be heard")
     refused = lab.ctl("recover", "--new-cluster", "--force", on=emptied[0], check=False)
-    assert refused.returncode == 1 and "answers, and has a Raft store" in refused.stdout
+    assert refused.returncode == 1 and "is reachable and has a Raft store" in refused.stdout
     lab.ctl("recover", "--force", on=third)
     lab.wait_until_healthy()
     for name in lab.nodes:
@@ -60,5 +60,5 @@ def test_without_the_wait_a_majority_serves_if_all_stores_and_one_machine_are_lo
         lab.wait_while(lambda: lab.primary() is None, 45, "they wait for the third")
         assert lab.sql(lab.wait_for_primary(), "TABLE kept") == [(1,)]
         assert lab.sql(lab.wait_for_primary(), "SHOW ssl") == [("on",)]
-        assert any("a new cluster begins without" in node.log.read_text()
+        assert any("a new cluster is starting without" in node.log.read_text()
                    for node in lab.nodes.values())

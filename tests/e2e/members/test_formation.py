@@ -58,7 +58,7 @@ def grow(lab):
         lab.wait_until_healthy()
     lab.wait_for(lambda: lab.voters() == set(lab.nodes), "a vote for each node")
     status, said = first.machine.run(*setup)  # A script may run it again.
-    assert status == 0 and "has its settings already" in said, said
+    assert status == 0 and "is already configured" in said, said
 
 
 def test_the_first_node_of_a_grown_cluster_never_forms_another_one():
@@ -85,7 +85,7 @@ def test_the_first_node_of_a_grown_cluster_never_forms_another_one():
         lab.wait_for(follows, "n1 as a replica")
         lab.wait_until_healthy()
         assert lab.primary() == new
-        assert "the settings name no partners" in advice and "set raft.partner_addrs=" in advice
+        assert "the settings list no partners" in advice and "set raft.partner_addrs=" in advice
 
         # With the whole disk only the settings are left.
         lab.kill_node("n1")
@@ -133,7 +133,7 @@ def test_a_first_start_waits_for_all_nodes_until_one_command_ends_that():
         for name in ("n1", "n2"):
             wait_until_it_awaits(lab, name, "n3")
             log = lab.node(name).log
-            words = f"waits for its partner {lab.node('n3').address}:"
+            words = f"is waiting for its partner {lab.node('n3').address}:"
             lab.wait_for(lambda: words in log.read_text(), "the same in the log")
             assert COMMAND in log.read_text()
         refused = lab.ctl("recover", "--new-cluster", on="n2", typed="n\n", check=False)
@@ -143,7 +143,7 @@ def test_a_first_start_waits_for_all_nodes_until_one_command_ends_that():
         lab.ctl("recover", "--new-cluster", "--force", on="n2")
         assert lab.voters() == {"n1", "n2"}
         refused = lab.ctl("recover", "--new-cluster", "--force", on="n1", check=False)
-        assert refused.returncode == 1 and "belongs to a cluster already" in refused.stderr
+        assert refused.returncode == 1 and "already belongs to a cluster" in refused.stderr
         lab.start("n3")
         lab.wait_until_healthy()
 

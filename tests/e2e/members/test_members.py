@@ -18,7 +18,7 @@ def test_a_third_node_is_added_to_two():
             newcomer = lab.outsiders["n3"]
             newcomer.change_settings({"name": "n1"})
             lab.start("n3")
-            words = 'the cluster refuses this node: its name is that of member "n1"; give'
+            words = 'the cluster refuses this node: its name is already used by member "n1"; set'
             lab.wait_for(lambda: words in newcomer.log.read_text(), "a word about it")
             assert lab.voters() == {"n1", "n2"}
             lab.kill_node("n3")
@@ -153,7 +153,7 @@ def test_a_node_of_a_newer_version_is_refused_with_a_word_about_it():
                 assert peer.recv(1) == b"", "it was not hung up on"
             client = lab.net.addresses["client"]
             words = (
-                f"refused a peer connection from {client}: another version of the protocol:"
-                " it speaks 2, this node 1"
+                f"refused a peer connection from {client}: different protocol version:"
+                " it uses 2, this node 1"
             )
             lab.wait_for(lambda: words in node.log.read_text(), "a word about it")

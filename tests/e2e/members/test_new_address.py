@@ -32,12 +32,12 @@ def test_a_copy_beside_its_original_takes_no_part_even_after_a_restart(lab):
     lab.recover()
 
     lab.start("twin")
-    lab.wait_for(lambda: "that member still runs" in twin.log.read_text(), "the verdict")
+    lab.wait_for(lambda: "that member is still running" in twin.log.read_text(), "the verdict")
     twin.daemon.terminate()
     assert twin.daemon.wait() == 0
     lab.kill_node(original.name)
     lab.start("twin")
-    lab.wait_for(lambda: "found that out before" in twin.log.read_text(), "the old verdict")
+    lab.wait_for(lambda: "this was detected earlier" in twin.log.read_text(), "the old verdict")
     lab.recover()
     assert lab.members()[original.name]["host"] == original.address
     assert lab.voters() == set(lab.nodes)
@@ -60,7 +60,7 @@ def test_a_primary_that_comes_back_with_a_new_address_joins_with_its_data(lab):
         lab.start(name)
         assert node.daemon.wait(PATIENCE) == 1
         # Each node is in this state if all have new addresses, and it cannot tell the two apart.
-        refusal = node.log.read_text().partition("raft.partner_addrs names no member")[2]
+        refusal = node.log.read_text().partition("raft.partner_addrs lists none of its")[2]
         assert "use raft.moved_addrs" in refusal
         node.settings_file.write_text(settings)
         lab.recover()

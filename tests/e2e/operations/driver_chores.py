@@ -29,7 +29,7 @@ class SettingsSet(Driver):
         self.before = self.lab.node("n1").read_settings()
         process = self.lab.begin("n1", *self.words, variables=variables)
         said = process.communicate(timeout=PATIENCE)[0]
-        assert process.returncode == -signal.SIGKILL or "has ended half way" in said, said
+        assert process.returncode == -signal.SIGKILL or "exited before it finished" in said, said
 
     def go_on(self, step: str) -> None:
         self.lab.do("n1", *self.words)

@@ -27,7 +27,7 @@ class Restore(Driver):
         process = begin(self.lab, self.name, "--to", self.moment, "--force",
                         env=[f"{key}={value}" for key, value in variables.items()])
         said = process.communicate(timeout=PATIENCE)[0]
-        assert process.returncode < 0 or "has ended half way" in said, f"{step}: {said}"
+        assert process.returncode < 0 or "exited before it finished" in said, f"{step}: {said}"
 
     def go_on(self, step: str) -> None:
         restore(self.lab, self.name, "--to", self.moment, "--force")

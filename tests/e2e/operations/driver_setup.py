@@ -42,7 +42,7 @@ class Together(Driver):
     def await_kill(self) -> None:
         said = self.running[self.victim].communicate(timeout=PATIENCE)[0]
         status = self.running[self.victim].returncode
-        assert status == -signal.SIGKILL or "has ended half way" in said, said
+        assert status == -signal.SIGKILL or "exited before it finished" in said, said
         for process in self.running.values():
             if process.poll() is None:
                 os.killpg(process.pid, signal.SIGKILL)

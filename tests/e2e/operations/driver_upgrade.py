@@ -65,7 +65,7 @@ class Upgrade(Driver):
 
     def run_until_killed(self, name: str, variables: dict[str, str]) -> None:
         status, said = self.command(name, variables=variables).finish()
-        assert status == -signal.SIGKILL or "has ended half way" in said, said
+        assert status == -signal.SIGKILL or "exited before it finished" in said, said
 
     def assert_others_end(self, expected: int) -> None:
         for status, said in (each.result() for each in self.waiting):
@@ -102,7 +102,8 @@ class Upgrade(Driver):
         follow = functools.partial(
             self.command, self.first, "--back", "--from", self.lab.net.addresses[self.other])
         follower = follow()
-        assert "half way" in lead(variables={"PGBATONCTL_KILL_AT": "after:pause"}).finish()[1]
+        killed = lead(variables={"PGBATONCTL_KILL_AT": "after:pause"})
+        assert "exited before it finished" in killed.finish()[1]
         succeed([lead(), follower])
         self.assert_whole(OLD)
 
@@ -123,7 +124,7 @@ class UpgradeOnThePrimary(Upgrade):
             follower.process.send_signal(signal.SIGINT)
         if step in ("pause", "pg_upgrade", "keeper"):
             said = self.lab.ctl("resume", check=False).stderr
-            assert f"`upgrade` on {self.first} has paused" in said and "--back" in said, said
+            assert f"`upgrade` on {self.first} paused" in said and "--back" in said, said
 
     def go_on(self, step: str) -> None:
         """Until the node leaves, the way on is to begin anew."""
@@ -134,7 +135,7 @@ class UpgradeOnThePrimary(Upgrade):
             return
         if self.has_passed(step, "initdb"):
             status, said = self.command(self.first).finish()
-            assert status == 1 and "Run the command again to begin anew" in said, said
+            assert status == 1 and "Run the command again to start over" in said, said
             self.assert_others_end(1)
         self.assert_whole(OLD)
         succeed([self.command(self.lab.primary(), "--check")])
@@ -194,7 +195,7 @@ class UpgradeBackOnTheFirst(Upgrade):
         self.assert_whole(self.new)
         self.waiting = [self.pool.submit(self.back(not self.leads).finish)]
         status, said = self.back(self.leads, variables).finish()
-        assert status == -signal.SIGKILL or "has ended half way" in said, f"{step}: {said}"
+        assert status == -signal.SIGKILL or "exited before it finished" in said, f"{step}: {said}"
 
     def go_on(self, step: str) -> None:
         succeed([self.back(self.leads)])
@@ -215,7 +216,7 @@ class UpgradeBackOnAnother(UpgradeBackOnTheFirst):
         # Between two meetings the first node does not listen, as when it waits for "yes".
         self.lab.net.close_port(self.other, self.first, MEETING_PORT)
         again = self.back(self.leads)
-        again.read_until("(and waits for|Trying for)")
+        again.read_until("(and is waiting for|Retrying for)")
         self.lab.net.heal()
         succeed([again])
         self.assert_others_end(0)

@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import re
 import socket
 import subprocess
 
@@ -12,6 +13,7 @@ from chores_lab import ChoresLab, finish
 from lab import API_USER, POSTGRES_PROGRAMS
 from shipped import VIP
 
+NEW_DAEMON = "daemon restart|new daemon"
 SLOW_POSTGRES = """#!/bin/sh
 for _ in $(seq 600); do
     [ -e {hold} ] || break
@@ -36,27 +38,27 @@ def replica_of(lab):
 
 @pytest.mark.parametrize("line, words", [
     ("settings set ttl=5", "edit-config -s ttl="),
-    ("settings set log.level=DEBUG log.levle=INFO", "do you mean log.level?"),
-    ("settings set log.level=LOUD", "stays as it is"),
-    ("settings set log.level", "give log.level=VALUE"),
-    ("settings set site=a site=b", "given twice"),
-    ("settings set vip=nonsense", "stays as it is"),
-    ("settings set vip={client}/24", "a machine has"),
-    ("settings set restapi.certfile=/missing", "stays as it is"),
+    ("settings set log.level=DEBUG log.levle=INFO", "did you mean log.level?"),
+    ("settings set log.level=LOUD", "was not modified"),
+    ("settings set log.level", "specify log.level=VALUE"),
+    ("settings set site=a site=b", "specified twice"),
+    ("settings set vip=nonsense", "was not modified"),
+    ("settings set vip={client}/24", "is already in use"),
+    ("settings set restapi.certfile=/missing", "was not modified"),
     ("settings set restapi.listen={client}:8008", "a free port"),
     ("settings set restapi.listen=*:8009", ":8008 (restapi.connect_address), but"),
-    ("settings set restapi.listen=127.0.0.1:8008", "would listen at 127.0.0.1:8008"),
+    ("settings set restapi.listen=127.0.0.1:8008", "would listen on 127.0.0.1:8008"),
     ("settings set restapi.connect_address={own}:8009", ":8009 (restapi.connect_address), but"),
     ("settings set raft.bind_addr=0.0.0.0:2229", "(raft.self_addr), but"),
     ("settings set raft.password=for-all-to-read", "--secret-file"),
-    ("settings set raft.password", "got no value"),
-    ("settings set name=other", "while the node runs"),
-    ("settings set scope=other", "would refuse this one"),
+    ("settings set raft.password", "no value was entered"),
+    ("settings set name=other", "while the node is running"),
+    ("settings set scope=other", "would reject this node"),
     ("settings set --apply -", "has no settings"),
-    ("settings unset postgresql.data_dir", "stays as it is"),
+    ("settings unset postgresql.data_dir", "was not modified"),
     ("settings unset vip", "add --force"),
     ("settings unset tls", "add --force"),
-    ("secrets rotate authority", "is none of"),
+    ("secrets rotate authority", "is not one of"),
     ("secrets rotate rewind", "the settings have no"),
     (f"secrets rotate --standby {net.SUBNET}3", "two nodes have the address"),
 ])
@@ -74,7 +76,7 @@ def test_a_check_shows_needs_and_warnings_and_changes_nothing(cluster):
     said = cluster.do("n1", "settings", "set", "--check", f"pgbouncer.password_file={password}",
                       "postgresql.parameters.work_mem=8MB")
     assert "Warning: pgbouncer.password_file: every user of this machine can read" in said
-    assert "pgbouncer.password needs a new daemon" in said and "edit-config" in said
+    assert "pgbouncer.password requires a daemon restart" in said and "edit-config" in said
     said = cluster.do("n1", "secrets", "rotate", "--check")
     assert "change: superuser replication api raft." in said and "Ansible inventory" in said
     assert cluster.files() == before
@@ -83,19 +85,20 @@ def test_a_check_shows_needs_and_warnings_and_changes_nothing(cluster):
 def test_an_address_of_postgresql_gets_a_warning_because_it_counts_later(cluster):
     said = cluster.do("n1", "settings", "set", "--check",
                       f"postgresql.connect_address={cluster.node('n1').address}:5439")
-    assert "Warning: others would look for this node at" in said
+    assert "Warning: others would connect to this node at" in said
 
 
 def test_a_key_gets_a_reload_or_a_new_daemon_and_no_session_ends(cluster):
     primary = cluster.wait_for_primary()
     before = cluster.node(primary).read_settings()
     with cluster.one_session(VIP):
-        assert "new daemon" not in cluster.do(primary, "settings", "set", "tags.rack=7")
+        said = cluster.do(primary, "settings", "set", "tags.rack=7")
+        assert not re.search(NEW_DAEMON, said)
         cluster.wait_for(lambda: cluster.members()[primary].get("tags") == {"rack": 7}, "the tag")
         for name in (primary, "n3"):
             words = ("settings", "set", "restapi.request_queue_size=9")
-            assert "A new daemon runs" in cluster.do(name, *words)
-            assert "new daemon" not in cluster.do(name, *words)
+            assert "A new daemon is running" in cluster.do(name, *words)
+            assert not re.search(NEW_DAEMON, cluster.do(name, *words))
         cluster.do(primary, "settings", "unset", "tags.rack", "restapi.request_queue_size")
     assert cluster.node(primary).read_settings() == before
 
@@ -104,7 +107,7 @@ def test_the_old_file_comes_back_if_postgresql_refuses_the_new_one(cluster):
     before = cluster.files()
     said = cluster.do(replica_of(cluster), "settings", "set",
                       "postgresql.parameters.work_mem=plenty", status=1)
-    assert "PostgreSQL refuses" in said and "The old settings are back" in said
+    assert "PostgreSQL rejects" in said and "The old settings were restored" in said
     assert cluster.files() == before
 
 
@@ -129,7 +132,7 @@ def test_what_postgresql_refuses_already_neither_bars_a_check_nor_hides_a_new_fa
     node.change_settings({"postgresql": {"parameters": {"wrok_mem": "8MB"}}})
     try:
         said = cluster.do(node.name, *check, "postgresql.parameters.work_mem=8MB")
-        assert "The change is valid" in said and "not asked" not in said
+        assert "The change is valid" in said and "not tested" not in said
         said = cluster.do(node.name, *check, "postgresql.parameters.work_mem=lots", status=1)
         assert '"lots"' in said and "PostgreSQL says: unrecognized" not in said
     finally:
@@ -167,7 +170,7 @@ def test_the_old_file_comes_back_if_postgresql_refuses_it_late(cluster):
             command.wait(6)  # A plain POST /reload gives up after 3 s.
         cluster.do(name, "reload", "--force")
         hold.unlink()
-        assert "The old settings are back" in finish(command, status=1)
+        assert "The old settings were restored" in finish(command, status=1)
         assert cluster.files() == before
 
 
@@ -182,7 +185,7 @@ def test_a_change_stays_with_a_warning_if_postgresql_says_nothing(cluster):
             command.wait(6)
         cluster.do(name, "reload", "--force")
         said = finish(command)
-    assert said.count("PostgreSQL has not said") == 1 and "A new daemon runs" in said
+    assert said.count("PostgreSQL has not said") == 1 and "A new daemon is running" in said
     cluster.wait_for(lambda: cluster.sql(name, "SHOW work_mem") == [("9MB",)], "the parameter")
     cluster.do(name, "settings", "unset", "postgresql.parameters.work_mem",
                "restapi.request_queue_size")
@@ -202,7 +205,7 @@ def test_admit_refuses_at_once_what_the_configuration_could_not_hold(cluster):
     use(old + rules)
     try:
         said = cluster.do(primary, "admit", "--check", *networks, status=1)
-        assert "Give fewer and wider networks" in said and "db1 " not in said
+        assert "Specify fewer, larger networks" in said and "db1 " not in said
         assert f"hostssl db2999 app2999 {networks[0]} " in cluster.do(
             primary, "admit", "--check", networks[0])
     finally:
@@ -288,7 +291,7 @@ def test_a_daemon_that_nobody_finds_comes_back_to_its_old_port(cluster):
     command = cluster.begin("n3", "settings", "set", "restapi.listen=*:8009",
                             f"restapi.connect_address={address}:8010")
     said = command.communicate(timeout=180)[0]
-    assert command.returncode == 1 and "The old settings are back" in said, said
+    assert command.returncode == 1 and "The old settings were restored" in said, said
     assert cluster.files() == before and cluster.state("n3")["name"] == "n3"
     cluster.wait_until_healthy()
 
@@ -296,10 +299,10 @@ def test_a_daemon_that_nobody_finds_comes_back_to_its_old_port(cluster):
 @pytest.mark.long
 def test_a_stopped_node_and_a_variable_are_named(cluster):
     cluster.kill_daemon("n3")
-    assert "its next start" in cluster.do("n3", "settings", "set", "log.level=INFO")
-    assert "Warning: others would look" in cluster.do(
+    assert "at the next start" in cluster.do("n3", "settings", "set", "log.level=INFO")
+    assert "Warning: others would connect" in cluster.do(
         "n3", "settings", "set", "--check", "restapi.listen=*:8009")
-    cluster.wait_for(lambda: "n3 does not answer" in cluster.ctl(
+    cluster.wait_for(lambda: "n3 is not responding" in cluster.ctl(
         "secrets", "rotate", "--check", on="n1", check=False).stderr, "the refusal")
     usual = cluster.environment
     cluster.environment = usual | {"PGBATON_RAFT_PASSWORD": cluster.secrets("n3")["raft"],

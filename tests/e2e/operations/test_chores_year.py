@@ -85,7 +85,7 @@ def test_a_node_is_rewound_and_cloned_in_the_middle_of_a_rotation(step):
         old, variables = lab.secrets(primary), {primary: {"PGBATONCTL_KILL_AT": f"after:{step}"}}
         with lab.rotating(primary, variables=variables) as running:
             finish(running[primary], -signal.SIGKILL)
-        assert "under way" in lab.do(primary, "secrets", "repair", status=1)
+        assert "rotation is in progress" in lab.do(primary, "secrets", "repair", status=1)
         lab.wait_for(lambda: unfinished(lab) == set(lab.nodes), "the note on each node")
         rows = json.loads(lab.ctl("check", "-f", "json", on=primary, check=False).stdout)
         assert {row["State"] for row in rows if row["Check"] == "login"} == {"ok"}, rows
@@ -99,7 +99,7 @@ def test_a_node_is_rewound_and_cloned_in_the_middle_of_a_rotation(step):
         lab.recover()
         assert lab.sql(primary, "SELECT to_regclass('lost')") == [(None,)]
         lab.do(successor, "reinit", "--force", "--wait", "demo", primary)
-        assert "has begun earlier" in lab.rotate(successor)[successor]
+        assert "was started earlier" in lab.rotate(successor)[successor]
         lab.assert_rotated(successor, old)
         lab.wait_for(lambda: not unfinished(lab), "the end of the notes")
 
@@ -120,7 +120,7 @@ def test_a_standby_cluster_gets_the_passwords_of_the_roles():
         lab.wait_until_applied()
         assert "slot cluster_b" in lab.do(primary, "secrets", "rotate", "superuser", status=1)
         with lab.rotating(primary, "superuser", first) as running:
-            assert "b2 does not take part" in finish(running["b1"], 1)
+            assert "b2 is not included" in finish(running["b1"], 1)
         assert lab.files() == before
         lab.rotate(primary, first, second)
         lab.assert_rotated(primary, old)

@@ -23,7 +23,7 @@ def test_resume_and_a_second_operation_name_the_ways_out_and_a_dump_has_no_note(
     hold(lab)
     for words in (["resume"], ["upgrade", "--to", "99"]):
         done = lab.ctl(*words, check=False)
-        assert done.returncode == 1 and "`restore` on n1 has paused the cluster" in done.stderr
+        assert done.returncode == 1 and "`restore` on n1 paused the cluster" in done.stderr
         assert "same command there again" in done.stderr and "restore --undo" in done.stderr
     await_config(lab, True, NOTE)
     assert "pgbaton_operation" not in yaml.safe_load(lab.ctl("state", "dump").stdout)["config"]

@@ -19,7 +19,7 @@ def test_commits_after_a_restart_are_not_given_up_without_a_new_question():
         done = lab.ctl("restore", *words, on="n1", typed="n\n", check=False)
         assert done.returncode == 1 and "since the earlier run" in done.stdout, done
         await_story(lab, [1])
-        assert "Warning: the primary runs" in restore(lab, "n1", *words, "--force")
+        assert "Warning: the primary is running" in restore(lab, "n1", *words, "--force")
         await_story(lab, [])
         restore(lab, "n1", "--undo", "--force")
         await_story(lab, [1])

@@ -13,7 +13,7 @@ from chores_lab import BareChoresLab
 from lab import API_USER, BUILD, clean_environment, merge
 from settings_helpers import SAMPLE
 
-COMPLAINT = "is a sample password"
+COMPLAINT = "is a publicly known sample password"
 ROLES = {"superuser": {"password": "change-me-superuser"},
          "replication": {"password": "change-me-replication"}}
 SAMPLES = {"restapi": {"authentication": {"password": "change-me-api"}},

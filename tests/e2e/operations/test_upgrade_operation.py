@@ -42,7 +42,7 @@ def test_the_journal_of_release_0_4_is_undone_or_finished():
     with UpgradeOnThePrimary() as driver:
         driver.names = ("n1", "n2", "n3")
         status, said = break_off_the_release(driver, "running pg_upgrade", "0")[0].again().finish()
-        assert status == 1 and "goes on with the old version" in said, said
+        assert status == 1 and "continues with the old version" in said, said
         driver.assert_whole(OLD)
 
         commands = break_off_the_release(driver, "Stop the daemon", "1")
@@ -64,7 +64,7 @@ def test_a_failed_upgrade_leaves_the_pause_of_the_operator():
         lab.sql(driver.first, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
         driver.start(driver.other)
         status, said = driver.command(driver.first).finish()
-        assert status == 1 and "no way back" in said and "stays paused" in said, said
+        assert status == 1 and "could not go back" in said and "stays paused" in said, said
         driver.assert_others_end(1)
         lab.net.heal()
         lab.ctl("resume")  # This fails without a pause, and with a note.
@@ -85,7 +85,7 @@ def test_a_waiting_node_does_not_join_a_try_with_another_version(old):
     old.run_until_killed(old.first, {"PGBATONCTL_KILL_AT": "after:gather"})
     first = old.command(old.first, "--to", version, "--bin-dir", programs_of(version),
                         variables={"PGBATONCTL_KILL_AT": "after:gather"})
-    assert follower.read_until(r"(was given --to \d+|process \d+)") == f"was given --to {version}"
+    assert follower.read_until(r"(node uses --to \d+|process \d+)") == f"node uses --to {version}"
     assert follower.finish()[0] == 1
     first.process.send_signal(signal.SIGINT)
     assert "is ready" not in first.finish()[1]
@@ -98,7 +98,7 @@ def test_a_directory_that_appears_while_the_command_waits_is_left_alone(old):
     assert first.read_until("(Run this on)"), first.said
     directory.mkdir()
     assert [status for status, _ in finish([first, old.command(old.other)])] == [1, 1]
-    assert "exists already" in first.said
+    assert "already exists" in first.said
     directory.rmdir()
 
 
@@ -150,9 +150,9 @@ def test_a_server_without_tls_never_gets_the_password(cluster, tmp_path):
 
 
 @pytest.mark.parametrize("journal, words", [
-    ({"version": "2", "at": "leave"}, "a newer release has written"),
-    ({"version": "1", "at": "nowhere"}, "names no step"),
-    ({"step": "7"}, "names no step"),
+    ({"version": "2", "at": "leave"}, "was written by a newer release"),
+    ({"version": "1", "at": "nowhere"}, "does not contain a step"),
+    ({"step": "7"}, "does not contain a step"),
     ({"version": "1", "at": "leave"}, "is damaged, so go back"),
 ])
 def test_a_journal_that_cannot_be_followed_is_refused(cluster, tmp_path, journal, words):
@@ -170,7 +170,7 @@ def test_a_waiting_node_takes_the_new_code_of_a_repeated_way_back():
         words = (driver.lab, driver.other, "--to", driver.new, "--back")
         killed = Command(*words, variables={"PGBATONCTL_KILL_AT": "after:pause"})
         [waiting] = killed.call([driver.first])
-        assert "half way" in killed.finish()[1]
+        assert "exited before it finished" in killed.finish()[1]
         assert waiting.worker()
         waiting.process.kill()  # Its worker still waits, with the first code.
         again = Command(*words)

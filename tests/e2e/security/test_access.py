@@ -171,7 +171,7 @@ def test_lines_that_let_no_replica_in_are_not_decided(lab):
     status, answer = lab.rest(lab.primary(), "/config", "PATCH", {"postgresql": {"pg_hba": lines}})
     assert status == 400
     for name, node in lab.nodes.items():
-        assert f'no line lets "{name}" replicate from {node.address}; add "host repl' in answer
+        assert f'no rule allows "{name}" to replicate from {node.address}; add "host repl' in answer
 
 
 def test_a_daemon_that_pg_hba_keeps_from_the_socket_logs_in_by_tcp(lab):
@@ -278,7 +278,7 @@ def test_who_listens_in_place_of_postgresql_gets_no_password(lab):
             "some starts in vain",
         )
         lab.wait_for(
-            lambda: "Address already in use; end the program that has port 5432"
+            lambda: "Address already in use; stop the program that uses port 5432"
             in lab.members()[name].get("problem", ""),
             "the reason and what helps",
         )

@@ -83,7 +83,7 @@ def test_query_on_a_node_logs_in_with_the_settings(lab):
     sql = ("-c", "SELECT current_user, pg_is_in_recovery()")
     assert "postgres\tFalse" in lab.ctl("query", *sql, on="n1").stdout
     assert "postgres\tTrue" in lab.ctl("query", "--role", "replica", *sql, on="n1").stdout
-    assert "wants a password" in lab.ctl("query", "-U", "app", *sql, on="n1", check=False).stderr
+    assert "requires a password" in lab.ctl("query", "-U", "app", *sql, on="n1", check=False).stderr
 
 
 def test_take_reads_a_file_with_comments_in_latin_1(lab):

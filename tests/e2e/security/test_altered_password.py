@@ -66,8 +66,8 @@ def test_a_former_primary_waits_for_the_repair_and_is_rewound(machines):
     shipped.prepare_machine(old)
     succeed(old, "systemctl enable --now pgbaton")
     log = old.root / "var/log/pgbaton"
-    wait_for(lambda: log.read_text().count("pg_rewind may not log in") >= 3, "third attempt")
-    note = wait_for_note(primary, old.name, "pg_rewind may not log in")
+    wait_for(lambda: log.read_text().count("pg_rewind cannot log in") >= 3, "third attempt")
+    note = wait_for_note(primary, old.name, "pg_rewind cannot log in")
     assert "superuser.password" in note and "reinit" not in note
     succeed(primary, remedy_in(note), "y\n")
     wait_until_whole(machines)

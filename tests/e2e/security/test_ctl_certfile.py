@@ -8,7 +8,7 @@ import yaml
 from lab import BUILD, PATIENCE, clean_environment
 from settings_helpers import SAMPLE
 
-WARNING = "ctl.certfile: its purposes do not include clientAuth"
+WARNING = "ctl.certfile: the certificate lacks the clientAuth purpose"
 
 
 def run(*words):

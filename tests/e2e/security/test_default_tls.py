@@ -117,7 +117,7 @@ def test_a_broken_renewal_is_reported_and_no_fallback_gives_up_tls():
         assert done.returncode == 1 and str(file) in done.stdout + done.stderr, done
 
     def starts():
-        return node.log.read_text().count("PostgreSQL ended while it was starting")
+        return node.log.read_text().count("PostgreSQL exited during startup")
 
     with AlwaysBareLab(names=("n1",), dcs={"ttl": 10}) as lab:
         node = lab.node("n1")

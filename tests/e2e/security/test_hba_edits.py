@@ -94,7 +94,7 @@ def test_a_typo_is_named_and_spares_the_lines_above_it(lab):
                "host all visitor 192.0.2.4 reject")
     unlike.wait_for(lab, "hba_edited", name)
     told = lab.ctl("edit-config", "-p", "geqo=off", typed="n\n", check=False).stdout
-    assert "It stays unless it has a mistake" in told
+    assert "The edit is kept unless it has an error" in told
     lab.ctl("reload", name, "--force")
     await_answer(lab, name, "banned", "rejects")
     assert answer(lab, name, "guest") == "password"

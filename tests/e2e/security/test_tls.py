@@ -92,8 +92,8 @@ class TestANewCluster:
             status, said = cluster.first.run("pgbatonctl", "reload", "ha", "n1", "--force")
         finally:
             file.write_text(before)
-        assert status == 1 and "tls.authority_secret: is not the key" in said
-        assert "the old settings stay" in said and secret[:40] not in said
+        assert status == 1 and "tls.authority_secret: is not a valid CA key" in said
+        assert "the old settings remain" in said and secret[:40] not in said
         succeed(cluster.first, "pgbatonctl reload ha n1 --force")
 
     def test_a_renewal_that_fails_and_a_member_without_tls_are_findings(self, cluster):
@@ -192,7 +192,7 @@ def enable_everywhere(cluster, first):
         process.stdin.write(f"{code}\n")
         process.stdin.flush()
     for process in (*others, first):
-        assert "verifies those of all members" in finish(process)
+        assert "verifies the certificates of all members" in finish(process)
     cluster.fetch_authority()
     cluster.wait_until_replicas_verify()
     cluster.wait_for_write()
@@ -228,7 +228,7 @@ class TestAClusterThatServes:
         self.refuse(plain, f"{SETUP} --tls", "Require TLS")
         self.refuse(plain, f"{ENABLE} --name db.example.com", "settings set tls.names")
         for node in plain.nodes:
-            assert "verifies those of all members" in succeed(node, ENABLE)
+            assert "verifies the certificates of all members" in succeed(node, ENABLE)
         plain.wait_until_replicas_verify()
         plain.ca_file.unlink()  # A later test makes an authority of the user's there.
 
@@ -241,7 +241,8 @@ class TestAClusterThatServes:
         file = cluster.first.root / SETTINGS
         self.refuse(cluster, f"{ENABLE} --name db:5432", "without a port")
         file.with_name("link.yaml").symlink_to(file.name)
-        self.refuse(cluster, "pgbatonctl -c /etc/pgbaton/link.yaml tls enable", "no regular file")
+        self.refuse(cluster, "pgbatonctl -c /etc/pgbaton/link.yaml tls enable",
+                    "not a regular file")
         file.chmod(0o644)
         self.refuse(cluster, ENABLE, "chmod o-rwx")
         file.chmod(0o600)
@@ -263,7 +264,7 @@ class TestAClusterThatServes:
                         "ssl_key_file = '/etc/pgbaton/node.key'\n")
         succeed(node, "pgbatonctl reload ha n2 --force")
         cluster.wait_for_rows(address(node), "SELECT 1", [(1,)], sslmode="require")
-        self.refuse(cluster, ENABLE, "the PostgreSQL of n2 has a certificate already")
+        self.refuse(cluster, ENABLE, "PostgreSQL on n2 already has a certificate")
 
     def test_it_gets_tls_and_nobody_notices(self, cluster):
         file = cluster.first.root / SETTINGS
@@ -282,7 +283,7 @@ class TestAClusterThatServes:
         interrupted.wait()
         assert cluster.first.settings()["tls"]["verify"] is False
         wait_for(lambda: "tls_not_verified" in cluster.codes(), "note")
-        self.refuse(cluster, ENABLE, "only one authority", cluster.machines["n3"])
+        self.refuse(cluster, ENABLE, "only one CA", cluster.machines["n3"])
         cluster.whole()
         enable_everywhere(cluster, cluster.first.popen(*ENABLE.split()))
 

@@ -350,12 +350,13 @@ def restore_test(life):
     """The service starts on all nodes at once, as by its timer. The result outlives the change."""
     def assert_listed():
         listed = site.machines["n1"].run("pgbatonctl", "list")
-        found = re.search(r"A restore test last passed at (\S+) on (n\d)", listed)
+        found = re.search(r"The last successful restore test was at (\S+) on (n\d)", listed)
         assert found and datetime.fromisoformat(found[1]).timestamp() >= begun, listed
         assert found[2] != primary, listed
 
     def has_a_backup():
-        assert "Restores work" in (listed := site.machines["n1"].run("pgbatonctl", "list")), listed
+        listed = site.machines["n1"].run("pgbatonctl", "list")
+        assert "You can restore to any time" in listed, listed
 
     site, primary, begun = life.site, life.site.primary(), int(time.time())
     eventually(has_a_backup)
@@ -392,7 +393,7 @@ def own_archive_command(life):
         configure(name, f"pg1-path={VOLUME}/{site.debian.postgres}/main")
     set_the_command("pgbackrest --stanza=ha archive-push %p")
     for finding in life.named("archive_path_wrong", site.others(primary)):
-        configure(finding["member"], re.search(r"put (\S+) into", finding["remedy"])[1])
+        configure(finding["member"], re.search(r"set (\S+) in ", finding["remedy"])[1])
         life.remedies += 1
     life.named("archive_path_wrong", [])
     life.change_the_primary()

@@ -99,7 +99,7 @@ def test_the_cluster_becomes_whole_after_the_drop(make_lab, waits):
             fill(lab, primary)
         said = listed(lab)
         assert not re.search("server_killed|backend_crashed|slot_forgotten", said), said
-        assert "gives up the WAL" in lab.nodes[primary].log.read_text()
+        assert "releases the WAL" in lab.nodes[primary].log.read_text()
 
         if waits:  # After this, no timer of a full replica runs any more.
             end = time.monotonic() + STUCK_SECONDS + 10

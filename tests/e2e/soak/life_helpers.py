@@ -25,7 +25,7 @@ COPY = "/var/lib/postgresql/copy"
 IN_MEMORY = "X-mount.mkdir,size=1g,mode=700,uid=postgres,gid=postgres"
 FAR = "far"  # The machine of the second site.
 SEGMENT_BYTES = 16 << 20
-WINDOW = re.compile(r"work from (\S+) to (?:(\d\S+)\.|the end of the archive)")
+WINDOW = re.compile(r"restore to any time from (\S+) to (?:(\d\S+)\.|the end of the archive)")
 
 
 def text_of(moment):

@@ -15,7 +15,8 @@ def lose_an_archived_segment(life):
 
 
 def test_a_gap_in_the_archive_fails_the_life_even_if_a_backup_follows(life):
-    with pytest.raises(AssertionError, match="a gap begins|the archive does not reach that time"):
+    words = "a gap that starts|the archive does not reach that time"
+    with pytest.raises(AssertionError, match=words):
         life.live([lose_an_archived_segment, make_a_backup])
 
 

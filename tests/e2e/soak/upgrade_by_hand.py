@@ -26,9 +26,9 @@ def obey(lab: QuickStartLab, name: str, command: subprocess.Popen) -> int:
     """Does what the command asks for, and returns its exit status."""
     for line in command.stdout:
         print(f"    {name}: {line}", end="", flush=True)
-        if "Stop the daemon of this node" in line:
+        if "Stop the daemon on this node" in line:
             lab.stop_daemon(name)
-        elif "Start the daemon of this node" in line:
+        elif "Start the daemon on this node" in line:
             lab.start(name)
     return command.wait(PATIENCE)
 
