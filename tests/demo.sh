@@ -463,7 +463,7 @@ describe() {
         echo complete
     elif [ -z "$json" ]; then
         echo 'no node answers yet'
-    elif [ "$(count "$json" 'waits for the last primary')" -gt 0 ]; then
+    elif [ "$(count "$json" 'is waiting for the last primary')" -gt 0 ]; then
         echo "$awaits_primary"
     elif [ "$leaders" -ne 1 ] || [ -z "$(primary)" ]; then
         echo 'no leader yet'

@@ -151,9 +151,9 @@ static void test_what_nobody_knows_is_501(void **state)
     call("POST", "/", "{}");
     expect_code(501);
     call("DELETE", "/failover", NULL);
-    expect(501, "this server does not have this method for this path; use POST");
+    expect(501, "this method is not supported for this path; use POST");
     call("POST", "/config", "{}");
-    expect(501, "this server does not have this method for this path; use GET, PATCH, PUT");
+    expect(501, "this method is not supported for this path; use GET, PATCH, PUT");
 }
 
 static void test_tags_of_a_node_are_compared(void **state)

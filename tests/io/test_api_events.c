@@ -90,7 +90,7 @@ static void test_a_late_failover_has_the_time_of_its_promotion(void **state)
     const struct event_note request = {
         .head = {.node = API_NODE_N2, .id = 7, .wall_ms = lost_ms + 60000},
         .kind = EVENT_REQUEST,
-        .text = "a failover was asked for",
+        .text = "a failover was requested",
     };
     json_t *root;
     const json_t *events;

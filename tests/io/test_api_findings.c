@@ -69,7 +69,7 @@ static void test_the_notice_of_a_warning_does_not_say_that_clients_are_served(vo
     show.health = NULL; /* The daemon gives none. */
     node.view.verdict.level = VERDICT_WARNING;
     text = notice_print(&show, &(struct notice){.kind = NOTICE_VERDICT});
-    assert_non_null(strstr(text, "\"pgbaton demo: Something needs attention, as n1 sees it\""));
+    assert_non_null(strstr(text, "\"pgbaton demo: Something needs attention, as seen by n1\""));
     free(text);
 }
 

@@ -1617,7 +1617,7 @@ static void test_a_certificate_must_be_that_of_a_client_or_of_a_member(void **st
         assert_int_equal(call_tls("GET /primary", &id), is_taken || !is_required ? 200 : refusal);
         assert_int_equal(call_tls("POST /reload", &id), is_taken ? 202 : refusal);
         if (!is_taken && cases[i / 2].is_signed) {
-            assert_non_null(strstr(refused_for, "do not include clientAuth"));
+            assert_non_null(strstr(refused_for, "does not allow clientAuth"));
         }
         close_server();
         drop_identity(&id);

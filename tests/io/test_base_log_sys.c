@@ -561,7 +561,7 @@ static void test_lines_that_are_lost_are_counted(void **state)
 
         read_line(&stuck, line, sizeof line);
         number = (unsigned int)strtoul(line, NULL, 10);
-        if (strstr(line, " lines of the log were lost here") != NULL) {
+        if (strstr(line, " log lines were lost here") != NULL) {
             lost += number;
             seen += number;
         } else {

@@ -197,7 +197,7 @@ static void test_a_second_operation_leaves_a_running_one_alone(void **state)
     assert_int_equal(status, 0);
 }
 
-#define NOTICE "goes on even after Ctrl-C"
+#define NOTICE "continues even after Ctrl-C"
 
 /* The work lasts until the gate closes. */
 static int work_until_gate(void *argument)

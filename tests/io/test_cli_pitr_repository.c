@@ -71,13 +71,13 @@ static void test_only_a_version_that_cannot_back_up_this_postgresql_is_refused(v
 static void test_the_advice_has_the_installer_of_this_machine(void **state)
 {
     const struct layout *layout = layout_find("");
-    const char *end = layout == NULL ? "(PGDG) has"
+    const char *end = layout == NULL ? "repository (PGDG)"
                                      : DIRS_PATH(": sudo %s install pgbackrest", layout->installer);
 
     (void)state;
     assert_true(text_ends_with(repository_advise_install(0), end));
     assert_true(text_ends_with(repository_advise_install(39), end));
-    assert_non_null(strstr(repository_advise_install(39), "2.39 or later, which PostgreSQL's own"));
+    assert_non_null(strstr(repository_advise_install(39), "2.39 or later from the PostgreSQL"));
 }
 
 static void test_a_postgresql_beyond_the_table_gets_a_warning(void **state)
@@ -86,7 +86,7 @@ static void test_a_postgresql_beyond_the_table_gets_a_warning(void **state)
     assert_int_equal(check("2.60.0", NULL, 19), STATUS_OK);
     assert_string_equal(said, "");
     assert_int_equal(check("2.60.0", NULL, 99), STATUS_OK);
-    assert_non_null(strstr(said, "which pgBackRest PostgreSQL 99 needs"));
+    assert_non_null(strstr(said, "which pgBackRest version PostgreSQL 99 requires"));
 }
 
 static void test_a_scan_tries_again_after_an_outage(void **state)

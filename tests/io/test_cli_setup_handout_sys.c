@@ -196,7 +196,7 @@ static void test_each_node_gets_its_settings_once(void **state)
     begin(&world, "text", 2);
     test_ok(fetch(world.code, keep, "text", &err), &err);
     assert_int_equal(fetch(world.code, keep, "text", &err), STATUS_REFUSED);
-    assert_non_null(strstr(err.text, "n1 has its settings already"));
+    assert_non_null(strstr(err.text, "n1 has already fetched its settings"));
     end(&world);
     assert_true(world.items[0].is_taken);
     assert_false(world.items[1].is_taken);
@@ -219,7 +219,7 @@ static void test_the_code_expires(void **state)
     (void)state;
     meeting_add(&meeting, "n2", "127.0.0.1", "text");
     assert_int_equal(meeting_open(&meeting, &call, &err), STATUS_TIMEOUT);
-    assert_non_null(strstr(err.text, "n2 has not come, and the code has expired"));
+    assert_non_null(strstr(err.text, "n2 did not join before the code expired"));
     assert_int_equal(
         handout_fetch(meeting.address, HANDOUT_PORT, meeting.code, NULL, NULL, &err), STATUS_IO);
 }

@@ -16,48 +16,48 @@ static const struct {
     const char *refusal; /* NULL: it is accepted. */
 } cases[] = {
   /* clang-format off */
-    {MD5, "with md5 the role \"rep\" cannot log in"},
+    {MD5, "with md5, the role \"rep\" cannot log in"},
     {BOOTSTRAP("dcs: {postgresql: {parameters: {password_encryption: MD5}}}"),
-     "with md5 the role \"rep\""},
+     "with md5, the role \"rep\""},
     {MD5 BOOTSTRAP("pg_hba: [host replication all all md5, host all all all scram-sha-256]"),
-     "with md5 the role \"postgres\""},
+     "with md5, the role \"postgres\""},
     {MD5 BOOTSTRAP("pg_hba: [host replication all all md5, host all app all scram-sha-256]"), NULL},
     {MD5 BOOTSTRAP("method: own, own: {command: restore}"), NULL},
-    {BOOTSTRAP("users: {pg_app: {}}"), "users.pg_app: PostgreSQL makes no role"},
-    {BOOTSTRAP("users: {public: {}}"), "users.public: PostgreSQL makes no role"},
-    {BOOTSTRAP("users: {'': {}}"), "PostgreSQL makes no role \"\""},
+    {BOOTSTRAP("users: {pg_app: {}}"), "users.pg_app: PostgreSQL cannot create a role"},
+    {BOOTSTRAP("users: {public: {}}"), "users.public: PostgreSQL cannot create a role"},
+    {BOOTSTRAP("users: {'': {}}"), "PostgreSQL cannot create a role named \"\""},
     {BOOTSTRAP("users: {pgapp: {options: [in role pg_monitor]}}"), NULL},
-    {USERS("replication: {username: pg_replicator}"), "replication.username: PostgreSQL makes no"},
-    {USERS("superuser: {username: pg_admin}"), "superuser.username: PostgreSQL makes no"},
-    {USERS("rewind: {username: none}"), "rewind.username: PostgreSQL makes no"},
-    {USERS("superuser: {password: \"a\\n\"}"), "superuser.password: has a line break"},
-    {USERS("replication: {password: \"a\\rb\"}"), "replication.password: has a line break"},
-    {USERS("replication: {username: \"rep\\n\"}"), "replication.username: has a line break"},
-    {"postgresql:\n  data_dir: >\n    /data\n", "data_dir: has a line break"},
+    {USERS("replication: {username: pg_replicator}"), "replication.username: PostgreSQL cannot create"},
+    {USERS("superuser: {username: pg_admin}"), "superuser.username: PostgreSQL cannot create"},
+    {USERS("rewind: {username: none}"), "rewind.username: PostgreSQL cannot create"},
+    {USERS("superuser: {password: \"a\\n\"}"), "superuser.password: contains a line break"},
+    {USERS("replication: {password: \"a\\rb\"}"), "replication.password: contains a line break"},
+    {USERS("replication: {username: \"rep\\n\"}"), "replication.username: contains a line break"},
+    {"postgresql:\n  data_dir: >\n    /data\n", "data_dir: contains a line break"},
     {USERS("replication: {username: postgres}"), "can have only one password"},
     {USERS("replication: {username: postgres, password: a}"), NULL},
     {USERS("rewind: {username: rep, password: c}"), "can have only one password"},
     {USERS("replication: {password: null}"), "has no password, so no replica"},
     {USERS("replication: {password: null}") BOOTSTRAP("pg_hba: [host replication all all trust]"),
      NULL},
-    {BOOTSTRAP("pg_hba: [host all all 10.0.0.2 md5]"), "PostgreSQL refuses this line"},
+    {BOOTSTRAP("pg_hba: [host all all 10.0.0.2 md5]"), "PostgreSQL rejects this line"},
     {BOOTSTRAP("pg_hba: [\"local all all peer\\nhost all all all md5\"]"), NULL},
-    {BOOTSTRAP("initdb: [data_checksums]"), "do you mean \"data-checksums\""},
-    {BOOTSTRAP("initdb: [{encodeing: UTF8}]"), "do you mean \"encoding\""},
-    {BOOTSTRAP("initdb: [pwprompt]"), "initdb makes no database"},
+    {BOOTSTRAP("initdb: [data_checksums]"), "did you mean \"data-checksums\""},
+    {BOOTSTRAP("initdb: [{encodeing: UTF8}]"), "did you mean \"encoding\""},
+    {BOOTSTRAP("initdb: [pwprompt]"), "initdb does not create a database"},
     {BOOTSTRAP("initdb: [data-checksum, --locale=C, no-redwood-compat]"), NULL},
-    {BOOTSTRAP("dcs: {postgresql: {pre_promote: '*****'}}"), "pre_promote: ***** masks a secret"},
+    {BOOTSTRAP("dcs: {postgresql: {pre_promote: '*****'}}"), "pre_promote: ***** is a masked secret"},
     {BOOTSTRAP("dcs: {postgresql: {pg_hba: ['host all all all ldap ldapbindpasswd=*****']}}"),
-     "pg_hba[0]: ***** masks a secret"},
-    {"name: \"n\\e[2J\"", "cannot be a name"},
-    {ALLOW("10.0.0.0/33"), "\"10.0.0.0/33\" allows nobody"},
-    {ALLOW("'fd00::/129'"), "allows nobody"},
-    {ALLOW("10.0.0.0/255.0.255.0"), "allows nobody"},
-    {ALLOW("10.0.0/24"), "allows nobody"},
-    {ALLOW("10.0.0.300"), "allows nobody"},
-    {ALLOW("10.0.0.*"), "allows nobody"},
-    {ALLOW("'10.0.0.1:8008'"), "allows nobody"},
-    {ALLOW("db1/24"), "allows nobody"},
+     "pg_hba[0]: ***** is a masked secret"},
+    {"name: \"n\\e[2J\"", "is not a valid name"},
+    {ALLOW("10.0.0.0/33"), "\"10.0.0.0/33\" matches no client"},
+    {ALLOW("'fd00::/129'"), "matches no client"},
+    {ALLOW("10.0.0.0/255.0.255.0"), "matches no client"},
+    {ALLOW("10.0.0/24"), "matches no client"},
+    {ALLOW("10.0.0.300"), "matches no client"},
+    {ALLOW("10.0.0.*"), "matches no client"},
+    {ALLOW("'10.0.0.1:8008'"), "matches no client"},
+    {ALLOW("db1/24"), "matches no client"},
     {ALLOW("10.0.0.0/255.255.255.0, 10.0.0.1, '::1', db-1.example"), NULL},
     {"restapi: {http_extra_headers: {'X Y': a}}", "is not sent"},
   /* clang-format on */
@@ -88,10 +88,10 @@ static void test_a_misspelt_key_is_named_beside_a_wrong_value(void **state)
 {
     static const char *const misspelt[][2] = {
   /* clang-format off */
-        {"restapi: {alowlist: []}", "do you mean \"allowlist\""},
-        {BOOTSTRAP("dcs: {tll: 2}"), "do you mean \"ttl\""},
-        {BOOTSTRAP("dcs: {slots: {a: {databse: b}}}"), "do you mean \"database\""},
-        {BOOTSTRAP("dcs: {ignore_slots: [{nmae: b}]}"), "do you mean \"name\""},
+        {"restapi: {alowlist: []}", "did you mean \"allowlist\""},
+        {BOOTSTRAP("dcs: {tll: 2}"), "did you mean \"ttl\""},
+        {BOOTSTRAP("dcs: {slots: {a: {databse: b}}}"), "did you mean \"database\""},
+        {BOOTSTRAP("dcs: {ignore_slots: [{nmae: b}]}"), "did you mean \"name\""},
         {BOOTSTRAP("users: {a: {pasword: b}}"), "users.a.pasword: is ignored"},
   /* clang-format on */
     };
@@ -132,9 +132,9 @@ static void test_tls_that_the_new_cluster_lacks_is_a_warning(void **state)
 
     (void)state;
     assert_string_equal(node_file_validate(without), "");
-    assert_non_null(strstr(node_file_load(without, CONF_CHECK_STRICT, true), "has no TLS"));
-    assert_null(strstr(node_file_load(self_signed, CONF_CHECK_STRICT, true), "has no TLS"));
-    assert_null(strstr(node_file_load(with, CONF_CHECK_STRICT, true), "has no TLS"));
+    assert_non_null(strstr(node_file_load(without, CONF_CHECK_STRICT, true), "required TLS"));
+    assert_null(strstr(node_file_load(self_signed, CONF_CHECK_STRICT, true), "required TLS"));
+    assert_null(strstr(node_file_load(with, CONF_CHECK_STRICT, true), "required TLS"));
 }
 
 int main(void)

@@ -91,7 +91,7 @@ static void test_a_bad_file_does_not_hide_the_next_one(void **state)
     write_file(world, "a.yml", "a: 1\na: 2\n");
     write_file(world, "b.yml", "b: [\n");
     assert_int_equal(load(world, world->dir, no_environment), STATUS_INVALID);
-    settings_assert_error(world->settings, "/a.yml:2: \"a\" is given twice");
+    settings_assert_error(world->settings, "/a.yml:2: \"a\" appears twice");
     settings_assert_error(world->settings, "/b.yml:2: not valid YAML");
     settings_assert_counts(world->settings, 2, 0);
 }
@@ -114,7 +114,7 @@ static void test_a_file_that_is_no_map_is_refused(void **state)
 
     write_file(world, "pgbaton.yaml", "- a\n- b\n");
     assert_int_equal(load(world, world->path, no_environment), STATUS_INVALID);
-    settings_assert_error(world->settings, "settings are a map");
+    settings_assert_error(world->settings, "settings must be a map");
 }
 
 static void test_variables_stand_over_the_file(void **state)
@@ -161,7 +161,8 @@ static void test_a_wrong_variable_is_named(void **state)
 
     assert_int_equal(load(world, NULL, environment), STATUS_INVALID);
     settings_assert_error(world->settings, "PATRONI_LOG_LOGGERS:1: not valid YAML");
-    settings_assert_warning(world->settings, "PATRONI_admin_PASSWORD: is ignored, because no");
+    settings_assert_warning(
+        world->settings, "PATRONI_admin_PASSWORD: is ignored, because roles cannot");
     settings_assert_warning(world->settings, "PATRONI_SUPERUSER_PASSWORD: has quotes around");
     settings_assert_warning(world->settings, "options in bootstrap.users");
     settings_assert_warning(
@@ -170,13 +171,13 @@ static void test_a_wrong_variable_is_named(void **state)
         world->settings, "PGBATON_COLOUR: is ignored, because there is no such setting");
     assert_int_equal(
         load(world, NULL, (const char *const[]){"PGBATON_RAFT_SELFADR=h:1", NULL}), STATUS_OK);
-    settings_assert_warning(world->settings, "do you mean \"PGBATON_RAFT_SELF_ADDR\"?");
+    settings_assert_warning(world->settings, "did you mean \"PGBATON_RAFT_SELF_ADDR\"?");
 
     assert_int_equal(
         load(world, NULL, (const char *const[]){"PATRONI_RAFT_HEARTBEAT=never", NULL}),
         STATUS_INVALID);
     settings_assert_error(
-        world->settings, "PATRONI_RAFT_HEARTBEAT: raft.heartbeat: \"never\" is not right");
+        world->settings, "PATRONI_RAFT_HEARTBEAT: raft.heartbeat: \"never\" is not valid");
 }
 
 static void test_one_variable_may_hold_everything(void **state)
@@ -210,7 +211,7 @@ static void test_a_path_of_a_shell_is_refused(void **state)
     assert_int_equal(load(world, world->path, no_environment), STATUS_INVALID);
     settings_assert_counts(world->settings, 1, 0);
     settings_assert_error(
-        world->settings, "pgbaton.yaml:3: postgresql.data_dir: \"~/data\" is no path here");
+        world->settings, "pgbaton.yaml:3: postgresql.data_dir: \"~/data\" is not a valid path");
 }
 
 static void test_a_file_that_is_too_long_is_refused(void **state)
@@ -265,7 +266,7 @@ static void test_checking_prints_one_line_per_problem(void **state)
     write_file(world, "pgbaton.yaml", "scope: demo\nname: n1\nlog: {level: LOUD}\nodd: 1\n");
     assert_int_equal(check_into(world->path, output), 1);
     test_ok(file_read(output, text, sizeof text, NULL, &err), &err);
-    assert_non_null(strstr(text, "pgbaton.yaml:3: log.level: \"LOUD\" is not right"));
+    assert_non_null(strstr(text, "pgbaton.yaml:3: log.level: \"LOUD\" is not valid"));
     assert_non_null(strstr(text, "warning: "));
     assert_non_null(strstr(text, "raft.self_addr: missing"));
     assert_int_equal(text[strlen(text) - 1], '\n');
@@ -289,9 +290,9 @@ static void test_the_shipped_samples_lack_only_passwords(void **state)
         free(sample);
         assert_int_equal(check_into(world->path, output), 1);
         test_ok(file_read(output, text, sizeof text, NULL, &err), &err);
-        assert_non_null(strstr(text, "raft.password: is that of the sample"));
-        assert_non_null(strstr(text, "superuser.password: is a sample password"));
-        assert_non_null(strstr(text, "replication.password: is a sample password"));
+        assert_non_null(strstr(text, "raft.password: is the publicly known sample"));
+        assert_non_null(strstr(text, "superuser.password: is a publicly known sample password"));
+        assert_non_null(strstr(text, "replication.password: is a publicly known sample password"));
         for (char *rest = NULL, *line = strtok_r(text, "\n", &rest); line != NULL;
              line = strtok_r(NULL, "\n", &rest)) {
             assert_non_null(strstr(line, "password: is "));
@@ -381,7 +382,7 @@ static void test_files_of_tutorials_need_the_section_raft_and_nothing_else(void 
         assert_int_equal(load_strictly(world, text), STATUS_INVALID);
         (void)snprintf(warning, sizeof warning, ": %s: is ignored", cases[i].store);
         settings_assert_warning(world->settings, warning);
-        settings_assert_warning(world->settings, "write a section raft: in its place");
+        settings_assert_warning(world->settings, "replace it with a raft: section");
 
         (void)snprintf(
             raft, sizeof raft,
@@ -430,9 +431,10 @@ static void test_everything_in_the_example_may_be_set(void **state)
 
         assert_true(
             strstr(line, "has no effect") != NULL || strstr(line, "in this version") != NULL ||
-            strstr(line, "raft.password: is that of the sample") != NULL ||
-            strstr(line, ": is a sample password") != NULL ||
-            strstr(line, "authority_secret: is not the key") != NULL); /* No example may be one. */
+            strstr(line, "raft.password: is the publicly known sample") != NULL ||
+            strstr(line, ": is a publicly known sample password") != NULL ||
+            strstr(line, "authority_secret: is not a valid CA key") !=
+                NULL); /* No example may be one. */
     }
     assert_true(world->settings->problems.warning_count > 0);
     assert_true(world->settings->problems.warning_count < PROBLEMS_MAX);
@@ -540,7 +542,7 @@ static void test_what_an_editor_hides_in_the_file_of_a_password_is_named(void **
 
     write_file(world, "secret", "x \n");
     assert_int_equal(load_with_secret(world, "raft: {password_file: %s}", ""), STATUS_OK);
-    settings_assert_warning(world->settings, "/secret\" ends with a blank");
+    settings_assert_warning(world->settings, "/secret\" ends with a space");
     write_file(world, "secret", "\tx");
     assert_int_equal(load_with_secret(world, "raft: {password_file: %s}", ""), STATUS_OK);
     settings_assert_warning(world->settings, "/secret\" begins with a tab");
@@ -579,7 +581,7 @@ static void test_a_bad_file_of_a_password_is_named(void **state)
     assert_int_equal(load_with_secret(world, "ctl: {auth_file: .}", ""), STATUS_INVALID);
     settings_assert_error(world->settings, "\".\" is not a regular file");
     assert_int_equal(load_with_secret(world, "ctl: {auth_file: [a]}", ""), STATUS_INVALID);
-    settings_assert_error(world->settings, "a list is not right");
+    settings_assert_error(world->settings, "a list is not allowed");
 
     /* The command line can do without this one, and the daemon cannot. */
     assert_int_equal(load_with_secret(world, "raft: {password_file: %s}", ""), STATUS_OK);

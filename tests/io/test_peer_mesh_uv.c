@@ -325,7 +325,7 @@ static void test_a_wrong_password_is_refused_and_named(void **state)
 
     assert_pair_refused(
         *state, &wrong, &secret,
-        "refused a peer connection from 127.0.0.1: wrong password, or not of scope \"demo\"");
+        "refused a peer connection from 127.0.0.1: wrong password, or its scope is not \"demo\"");
     assert_null(strstr(log_text, "guess"));
     assert_null(strstr(log_text, "secret"));
 }
@@ -348,7 +348,7 @@ static void test_a_node_with_the_address_of_another_is_refused(void **state)
     mesh_set_identity(copy->mesh, 0, 77);
     connect_to(copy, a);
     RUN_UNTIL(world, refused(a) > 0);
-    assert_int_equal(count_in_log("is that of another node; give each node its own"), 1);
+    assert_int_equal(count_in_log("is used by another node; each node needs its own"), 1);
     assert_int_equal(b->downs, 0);
     assert_pair_talks(world);
 }
@@ -404,14 +404,15 @@ static void test_another_scope_is_refused_and_named(void **state)
     const struct mesh_settings other = {.password = "secret", .scope = "another"};
 
     assert_pair_refused(
-        *state, &other, &secret, "it is of scope \"another\", this node of \"demo\"");
+        *state, &other, &secret, "its scope is \"another\", but this node's is \"demo\"");
 }
 
 static void test_a_scope_that_is_no_text_does_not_break_the_log(void **state)
 {
     const struct mesh_settings other = {.password = "secret", .scope = "a\n\"b\x1b"};
 
-    assert_pair_refused(*state, &other, &secret, "it is of scope \"a??b?\", this node of \"demo\"");
+    assert_pair_refused(
+        *state, &other, &secret, "its scope is \"a??b?\", but this node's is \"demo\"");
 }
 
 static void test_plain_text_is_refused_by_tls(void **state)
@@ -422,7 +423,7 @@ static void test_plain_text_is_refused_by_tls(void **state)
 
 static void test_tls_is_refused_by_plain_text(void **state)
 {
-    assert_pair_refused(*state, &secret, &insecure, "it speaks TLS");
+    assert_pair_refused(*state, &secret, &insecure, "it uses TLS");
 }
 
 static void test_a_thousand_frames_arrive_in_order(void **state)
@@ -594,7 +595,7 @@ static void test_a_peer_under_another_name_is_not_the_peer(void **state)
     open_node(a, &secret);
     open_node(b, &secret);
     mesh_set_peers(a->mesh, addresses, 1);
-    RUN_UNTIL(world, count_in_log("it calls itself") > 0);
+    RUN_UNTIL(world, count_in_log("it identifies itself") > 0);
     assert_int_equal(a->ups, 0);
 }
 
@@ -612,7 +613,8 @@ static void test_frames_of_another_cluster_are_delivered_and_counted(void **stat
     mesh_stats(b->mesh, &stats);
     assert_int_equal(stats.wrong_cluster_count, 1);
     assert_int_equal(
-        count_in_log("belongs to another cluster: its id is 000000000000002b, that of this node's"),
+        count_in_log(
+            "belongs to another cluster: its cluster id is 000000000000002b, but this node's"),
         1);
 }
 
@@ -814,9 +816,8 @@ static void test_garbage_is_hung_up_on(void **state)
 
     open_node(plain, &insecure);
     open_node(safe, &secret);
-    assert_hung_up_on(plain, "GET / HTTP/1.1\r\n\r\n", 18, "not our protocol");
-    assert_hung_up_on(
-        plain, "\xb7RM\x02", 4, "another version of the protocol: it speaks 2, this node 1");
+    assert_hung_up_on(plain, "GET / HTTP/1.1\r\n\r\n", 18, "unrecognized protocol");
+    assert_hung_up_on(plain, "\xb7RM\x02", 4, "different protocol version: it uses 2, this node 1");
     assert_hung_up_on(plain, "\xb7RM\x01\xff\xff\xff\xff", 8, "longer than allowed");
     assert_hung_up_on(safe, "GET / HTTP/1.1\r\n\r\n", 18, "not TLS");
     assert_hung_up_on(safe, "\x17\x03\x03\x00\x05hello", 10, "TLS failed");
@@ -837,12 +838,12 @@ static void test_a_frame_that_lies_about_its_sender_is_hung_up_on(void **state)
     open_node(node, &insecure);
     frame_put_header(&frame, (uint8_t *)bytes);
     memcpy(&bytes[FRAME_HEADER_BYTES], "a:1", 3);
-    assert_hung_up_on(node, bytes, FRAME_HEADER_BYTES + 3, "not that of its address");
+    assert_hung_up_on(node, bytes, FRAME_HEADER_BYTES + 3, "does not match its address");
 
     frame.channel = FRAME_CHANNEL_RAFT;
     frame.sender_id = raft_id("a:1");
     frame_put_header(&frame, (uint8_t *)bytes);
-    assert_hung_up_on(node, bytes, FRAME_HEADER_BYTES + 3, "did not greet");
+    assert_hung_up_on(node, bytes, FRAME_HEADER_BYTES + 3, "sent no handshake");
     assert_int_equal(node->received, 0);
 }
 
@@ -875,9 +876,9 @@ static void test_a_copy_of_a_machine_is_named(void **state)
     fds[0] = greet_from(node, INADDR_LOOPBACK);
     fds[1] = greet_from(node, INADDR_LOOPBACK + 1); /* It has moved, as far as one can tell. */
     fds[2] = greet_from(node, INADDR_LOOPBACK + 1);
-    assert_int_equal(count_in_log("is there twice"), 0);
+    assert_int_equal(count_in_log("exists twice"), 0);
     fds[3] = greet_from(node, INADDR_LOOPBACK);
-    assert_int_equal(count_in_log("\"a:1\" is there twice, at 127.0.0.2 and at 127.0.0.1"), 1);
+    assert_int_equal(count_in_log("\"a:1\" exists twice, at 127.0.0.2 and at 127.0.0.1"), 1);
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         assert_int_equal(close(fds[i]), 0);
     }
@@ -892,7 +893,7 @@ static void test_a_silent_client_is_hung_up_on(void **state)
     open_node(node, &secret);
     fd = connect_plainly(node);
     RUN_UNTIL(world, refused(node) == 1 && is_hung_up(fd));
-    assert_non_null(strstr(log_text, "no greeting within"));
+    assert_non_null(strstr(log_text, "no handshake within"));
     assert_int_equal(close(fd), 0);
 }
 
@@ -1147,7 +1148,7 @@ static void test_a_peer_that_takes_no_data_is_given_up_and_called_again(void **s
         (void)uv_run(&world->loop, UV_RUN_NOWAIT);
     } while (mesh_send(a->mesh, b->id, FRAME_CHANNEL_RAFT, bytes, FRAME_PAYLOAD_MAX));
     RUN_UNTIL(world, a->downs == 1);
-    assert_non_null(strstr(a->why.text, "takes no data"));
+    assert_non_null(strstr(a->why.text, "accepted no data"));
     fresh = accept_and_greet(world, listener, b);
     RUN_UNTIL(world, a->ups == 2);
     assert_int_equal(close(stuck) + close(fresh) + close(listener), 0);
@@ -1163,7 +1164,7 @@ static void test_a_peer_that_does_not_greet_is_given_up(void **state)
 
     open_node(a, &secret);
     connect_to(a, b);
-    RUN_UNTIL(world, count_in_log("no greeting within") == 1);
+    RUN_UNTIL(world, count_in_log("no handshake within") == 1);
     assert_int_equal(a->ups, 0);
     assert_int_equal(close(listener), 0);
 }

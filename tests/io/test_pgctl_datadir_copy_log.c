@@ -27,7 +27,7 @@ static void test_the_server_gets_an_absolute_path_or_none(void **state)
     /* The guard of an older release does not know the option. */
     files_name_copy_log(&files, ".", "/bin/false", &copy);
     assert_int_equal(files_begin_copy_log(&files, &copy, &err), STATUS_IO);
-    assert_non_null(strstr(err.text, "has ended with status 1"));
+    assert_non_null(strstr(err.text, "exited with status 1"));
 
     assert_int_equal(unlink("log.in"), 0);
     assert_int_equal(unlink("log.out"), 0);

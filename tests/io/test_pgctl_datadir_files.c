@@ -616,12 +616,12 @@ static void test_a_directory_of_somebody_else_is_not_touched(void **state)
     files_look_at(&world->files, &look);
     assert_int_equal(look.data, PG_DATA_BROKEN);
     assert_int_equal(look.lost, PG_LOST_NOTHING);
-    assert_true(text_starts_with(look.broken, "its files belong to user 0, and PostgreSQL runs "));
+    assert_true(text_starts_with(look.broken, "its files belong to user 0, but PostgreSQL runs "));
     assert_int_equal(chown(world->files.data_dir, 0, 0), 0);
     files_look_at(&world->files, &look);
     assert_int_equal(look.data, PG_DATA_BROKEN);
     assert_true(
-        text_starts_with(look.broken, "it belongs to user 0, and PostgreSQL runs as user "));
+        text_starts_with(look.broken, "it belongs to user 0, but PostgreSQL runs as user "));
 }
 
 static void test_root_runs_postgresql_as_the_owner_of_its_directory(void **state)

@@ -131,8 +131,8 @@ static void test_only_the_nodes_and_our_rejects_come_before_the_source(void **st
         "hostssl replication rep 10.2.0.0/24 cert\n"
         "host all all 10.2.0.0/24 md5\n"
         "local all all peer\n");
-    assert_non_null(strstr(logged.data, "/24 md5\" of bootstrap.pg_hba also admits"));
-    assert_non_null(strstr(logged.data, "intern all reject\" of the source comes before"));
+    assert_non_null(strstr(logged.data, "/24 md5\" in bootstrap.pg_hba also allows"));
+    assert_non_null(strstr(logged.data, "intern all reject\" from the source comes before"));
 }
 
 static void test_an_exception_stays_above_our_reject_and_below_those_of_the_source(void **state)
@@ -163,9 +163,9 @@ static void test_a_doubt_admits_nobody_and_is_named(void **state)
         "local all all reject\n"
         "local all +staff trust\n"
         "local all +interns reject\n");
-    assert_non_null(strstr(logged.data, "may fit the same logins"));
+    assert_non_null(strstr(logged.data, "may match the same logins"));
     assert_string_equal(joined(own, "include more"), "local all all reject\ninclude more\n");
-    assert_non_null(strstr(logged.data, "is only a comment"));
+    assert_non_null(strstr(logged.data, "is commented out"));
     assert_string_equal(
         joined("[host all +staff all trust, host all all samenet trust]", ""),
         "host all +staff all trust\nhost all all samenet trust\n");
@@ -175,7 +175,7 @@ static void test_an_included_file_of_ours_comes_first_and_is_named(void **state)
 {
     (void)state;
     assert_string_equal(joined("[include more]", "local a b md5"), "include more\nlocal a b md5\n");
-    assert_non_null(strstr(logged.data, "may have rejects"));
+    assert_non_null(strstr(logged.data, "may contain reject rules"));
 }
 
 static void test_replicas_get_in_if_the_source_rejects_all_others(void **state)

@@ -540,13 +540,13 @@ static void test_no_clone_empties_the_place_of_the_store_or_of_the_data_director
     for (size_t i = 0; i < ARRAY_SIZE(stores); i++) {
         OK(file_make_dirs(at(stores[i]), 0700, &world.err));
         put_link("store", at(stores[i]));
-        expect_refusal("raft.data_dir lies in");
+        expect_refusal("raft.data_dir is inside");
         assert_int_equal(files_wipe(&world.files, &world.plan, &world.err), STATUS_INVALID);
         assert_int_equal(unlink(at("store")), 0);
     }
     text_copy_cut(world.files.marker_path, sizeof world.files.marker_path, "/elsewhere/partial");
     text_copy_cut(world.plan.wal_dir, sizeof world.plan.wal_dir, world.dir);
-    expect_refusal("postgresql.data_dir lies in");
+    expect_refusal("postgresql.data_dir is inside");
     assert_false(expect_whole());
     end_node();
 }

@@ -109,7 +109,7 @@ static void test_a_source_may_lack_a_tablespace_in_which_this_node_has_no_tables
     WAIT_FOR(a, a->facts.lacked_tablespaces > PG_LACKS_NONE);
 
     assert_int_equal(run_action(b, &clone), PG_RESULT_FAILED);
-    assert_non_null(strstr(b->done.text, "the source lacks the files"));
+    assert_non_null(strstr(b->done.text, "the source is missing the files"));
     remove_file(b, table); /* This fails if the clone has removed it. */
     do_towards(b, PG_ACTION_CLONE, a);
 
@@ -139,7 +139,7 @@ static void test_a_new_daemon_ends_the_clone_of_the_one_before(void **state)
     files.daemon_id++;
     test_ok(files_clean_up(&files, &err), &err);
     WAIT_FOR(b, b->done.id == clone.id);
-    assert_string_equal(b->done.text, "clone failed: ended by signal 9");
+    assert_string_equal(b->done.text, "clone failed: terminated by signal 9");
     configure(b, "{}");
 }
 
@@ -410,7 +410,8 @@ static void test_a_locale_of_a_database_that_this_machine_lacks_is_told(void **s
     sql(a, "UPDATE pg_database SET datctype = 'xx_YY.UTF-8' WHERE datname = 'template0'", NULL, 0);
     WAIT_FOR(b, (look_at_locales(b), found_of(&b->facts.findings, TOPIC_LOCALE)[0] != '\0'));
     assert_non_null(strstr(
-        found_of(&b->facts.findings, TOPIC_LOCALE), "lacks its locale \"xx_YY.UTF-8\"; install"));
+        found_of(&b->facts.findings, TOPIC_LOCALE),
+        "is missing its locale \"xx_YY.UTF-8\"; install"));
     sql(a, "UPDATE pg_database SET datctype = datcollate WHERE datname = 'template0'", NULL, 0);
     WAIT_FOR(b, (look_at_locales(b), found_of(&b->facts.findings, TOPIC_LOCALE)[0] == '\0'));
 }

@@ -202,7 +202,7 @@ static void test_a_session_that_does_not_end_holds_up_a_promotion_once(void **st
     promote.epoch = 5;
     log_text[0] = '\0';
     assert_int_equal(run_action(b, &promote), PG_RESULT_FAILED);
-    assert_int_equal(count_in_log("does not end, so it is killed"), 1);
+    assert_int_equal(count_in_log("does not exit; killing it"), 1);
     WAIT_FOR(b, b->facts.run == PG_RUN_STOPPED && has_ended(reader, &result));
     assert_false(b->facts.crashed);
     do_simple(b, PG_ACTION_START_STANDBY, 0);

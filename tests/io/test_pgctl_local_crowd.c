@@ -105,7 +105,7 @@ static void test_a_stop_waits_while_sessions_keep_ending(void **state)
         (void)kill(pids[i], SIGCONT); /* It is gone only if this test fails. */
     }
     WAIT_FOR(a, a->done.id == stop.id);
-    assert_int_equal(count_in_log("a session does not end"), 0);
+    assert_int_equal(count_in_log("a session does not exit"), 0);
     assert_true(a->facts.shut_down_cleanly);
 }
 
@@ -125,7 +125,7 @@ static void test_a_stop_does_not_wait_for_a_crowd_that_does_not_end(void **state
         assert_int_equal(kill(pids[i], SIGSTOP), 0);
     }
     do_stop(b, PG_STOP_FAST);
-    assert_int_equal(count_in_log("a session does not end"), 1);
+    assert_int_equal(count_in_log("a session does not exit"), 1);
     disperse();
 }
 

@@ -171,7 +171,7 @@ static void test_wal_that_stands_still_is_noticed(void **state)
         }
     }
     assert_int_not_equal(a->facts.wal_stood_ms, 0);
-    assert_string_equal(a->facts.why_unfit, "no WAL gets to its disk");
+    assert_string_equal(a->facts.why_unfit, "no WAL is being written to its disk");
     assert_int_equal(kill(pid, SIGCONT), 0);
     WAIT_FOR(a, a->facts.wal_stood_ms == 0 && a->facts.unfit == PG_FIT);
     a->local->probe->ended_ms = 0;

@@ -154,7 +154,7 @@ static void test_bootstrap_finds_a_way_past_new_access_lines(void **state)
         log_text[0] = '\0';
         reload_with(b, cases[i].json);
         do_simple(b, PG_ACTION_BOOTSTRAP_SQL, 0);
-        assert_int_equal(count_in_log("pg_hba.conf got a first line"), cases[i].let_in);
+        assert_int_equal(count_in_log("added a first line to pg_hba.conf"), cases[i].let_in);
     }
     change_superuser(b, "postgres");
     reload_with(b, EVERYBODY);
@@ -335,8 +335,8 @@ static void test_a_library_that_is_not_there_locks_nobody_out(void **state)
     sql(b, "ALTER ROLE ALL SET session_preload_libraries = 'nowhere'", NULL, 0);
     sql_without_libraries(b, "SELECT pg_reload_conf()");
     WAIT_FOR(
-        b, strstr(found_of(&b->facts.findings, TOPIC_LOGIN), "correct session_preload_libraries") !=
-               NULL);
+        b,
+        strstr(found_of(&b->facts.findings, TOPIC_LOGIN), "fix session_preload_libraries") != NULL);
     sql_without_libraries(b, "ALTER ROLE ALL RESET session_preload_libraries");
     sql_without_libraries(b, "SELECT pg_reload_conf()");
     WAIT_FOR(b, found_of(&b->facts.findings, TOPIC_LOGIN)[0] == '\0');
@@ -378,7 +378,7 @@ static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **st
     WAIT_FOR(
         a, strstr(
                found_of(&a->facts.findings, TOPIC_LOGIN),
-               "a new stream would fail: role \"repl\"") != NULL);
+               "a new replication connection would fail: role \"repl\"") != NULL);
     assert_string_equal(a->facts.receiver_state, "streaming");
     assert_true(a->facts.stream_refused);
     sql(b, "ALTER ROLE repl LOGIN", NULL, 0);
@@ -421,7 +421,7 @@ static void test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded(vo
     WAIT_FOR(a, !text_equal(a->facts.receiver_state, "streaming"));
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(a, !a->facts.stream_refused);
-    assert_int_equal(count_in_log("log-ins succeed again"), 0);
+    assert_int_equal(count_in_log("logins succeed again"), 0);
     sql(b, "ALTER ROLE repl LOGIN", NULL, 0);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
 }

@@ -56,7 +56,8 @@ static void test_files_that_find_no_room_end_the_sessions_with_temporary_files(v
         "SET work_mem = '64kB'; SELECT pg_sleep(1) FROM generate_series(1, 100000)");
     WAIT_SQL(a, "SELECT count(*) FROM pg_ls_tmpdir()", "1");
     WAIT_FOR(a, has_ended(tenant, &result) || (find_disk_full(&query_ms), false));
-    assert_int_equal(count_in_log("they hold up new settings with temporary files"), 1);
+    assert_int_equal(
+        count_in_log("they block new settings (by filling the disk with temporary"), 1);
 }
 
 /* The monitor of paused replay would read it too, but seconds later. */
@@ -134,7 +135,7 @@ static void test_a_primary_that_is_started_just_before_a_pause_ends_is_found(voi
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
     assert_string_equal(
         a->done.text,
-        "somebody has started PostgreSQL meanwhile; the daemon tries again by itself");
+        "PostgreSQL was started externally in the meantime; the daemon retries automatically");
 }
 
 static int set_up(void **state)

@@ -104,12 +104,12 @@ static void test_slots_are_made_right_after_an_action_that_came_between(void **s
     (void)state;
     log_text[0] = '\0';
     local_set_slots(b->local, &slots);
-    WAIT_FOR(b, count_in_log("replication slot made: w") == 1);
+    WAIT_FOR(b, count_in_log("replication slot created: w") == 1);
     b->local->slots_ms = UINT64_MAX; /* The regular look does not come. */
     b->local->busy = true;           /* A real reload may be over before the next slot is made. */
     WAIT_FOR(b, !b->local->slots_running);
     b->local->busy = false;
-    WAIT_FOR(b, count_in_log("replication slot made: z") == 1);
+    WAIT_FOR(b, count_in_log("replication slot created: z") == 1);
 }
 
 /* On a slow disk a slot's own query may have ended the session, which others need too. */
@@ -122,12 +122,12 @@ static void test_slots_wait_for_the_regular_look_after_a_lost_session(void **sta
     (void)state;
     log_text[0] = '\0';
     local_set_slots(b->local, &slots);
-    WAIT_FOR(b, count_in_log("replication slot made: p") == 1);
+    WAIT_FOR(b, count_in_log("replication slot created: p") == 1);
     b->local->watch_up = false;
     WAIT_FOR(b, !b->local->slots_running);
     b->local->watch_up = true;
     assert_int_not_equal(b->local->slots_ms, 0);
-    WAIT_FOR(b, count_in_log("replication slot made: s") == 1);
+    WAIT_FOR(b, count_in_log("replication slot created: s") == 1);
 }
 
 static void test_a_standby_keeps_the_wal_that_a_member_lacks(void **state)
@@ -250,7 +250,7 @@ static void test_a_pause_does_not_leave_what_had_ended_to_users(void **state)
     action.epoch = 1;
     action.pause = 9;
     assert_int_equal(run_action(a, &action), PG_RESULT_REFUSED);
-    assert_string_equal(a->done.text, "the guard refused: PostgreSQL had ended before this pause");
+    assert_string_equal(a->done.text, "the guard refused: PostgreSQL had exited before this pause");
 }
 
 static void pg_checksums(const struct node_under_test *node, const char *what)
@@ -275,7 +275,7 @@ static void test_a_node_without_checksums_is_not_rewound_from_one_with_them(void
     pg_checksums(a, "--disable");
     WAIT_FOR(a, !a->local->control.data_checksums);
     assert_int_equal(run_action(a, &rewind), PG_RESULT_REFUSED);
-    assert_non_null(strstr(a->done.text, "data checksums are off here"));
+    assert_non_null(strstr(a->done.text, "data checksums are disabled here"));
     pg_checksums(a, "--enable");
     WAIT_FOR(a, a->local->control.data_checksums);
 }

@@ -64,7 +64,7 @@ static void test_a_failed_initdb_leaves_no_password_behind(void **state)
     tree_append(wrong, tree_string(&a->file.tree, "no-such-option"));
     *options = wrong;
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
-    assert_non_null(strstr(a->done.text, "making the data directory failed"));
+    assert_non_null(strstr(a->done.text, "could not create the data directory"));
     assert_false(has_file(a, "pg/data.pgpass.initdb"));
     *options = right;
 }
@@ -138,7 +138,7 @@ static void test_not_everybody_may_write_messages_into_the_wal_with_the_limit(vo
         assert_string_equal(cell, TEST_POSTGRES_MAJOR < 16 ? "f" : "t");
     }
     sql(a, "DROP DATABASE copy", NULL, 0);
-    assert_int_equal(count_in_log("everybody who may log in can end all servers"), 0);
+    assert_int_equal(count_in_log("any user who can log in can crash all servers"), 0);
 }
 
 static void test_that_everybody_may_write_such_messages_is_told(void **state)
@@ -162,7 +162,7 @@ static void test_that_everybody_may_write_such_messages_is_told(void **state)
         " AND usename = 'postgres'",
         "t");
     WAIT_FOR(a, a->facts.sql_ok);
-    WAIT_FOR(a, count_in_log("everybody who may log in can end all servers") == warnings);
+    WAIT_FOR(a, count_in_log("any user who can log in can crash all servers") == warnings);
     sql(a, "DROP FUNCTION pg_logical_emit_message(boolean, text, name)", NULL, 0);
 }
 

@@ -71,7 +71,7 @@ static void test_a_fast_stop_does_not_wait_for_a_standby_that_hangs(void **state
     log_text[0] = '\0';
     stop_while_the_standby_hangs("INSERT INTO t VALUES (1)", 11);
     set_pg_controldata(NULL);
-    assert_int_equal(count_in_log("but it hangs while it sends"), 1);
+    assert_int_equal(count_in_log("but hangs while sending"), 1);
     stop_while_the_standby_hangs("INSERT INTO t SELECT generate_series(1, 200000)", 12);
 }
 
@@ -321,7 +321,7 @@ static void test_a_switchover_after_which_no_daemon_could_log_in_is_refused(void
     WAIT_FOR(b, !b->facts.sql_ok);
     prepare = new_action(PG_ACTION_PREPARE_STOP);
     assert_int_equal(run_action(b, &prepare), PG_RESULT_REFUSED);
-    assert_non_null(strstr(b->done.text, "\"postgres\" is no superuser"));
+    assert_non_null(strstr(b->done.text, "\"postgres\" is not a superuser"));
     query_run_as("tester", b->port, "ALTER ROLE postgres SUPERUSER", NULL, 0);
     WAIT_FOR(b, !b->local->libraries->locked_out);
     do_simple(b, PG_ACTION_PREPARE_STOP, 0);

@@ -51,7 +51,7 @@ static void test_a_tenant_with_all_locks_does_not_keep_new_names_from_a_standby(
 
 static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
 {
-    static const char *const words = "somebody has set synchronous_standby_names to ''";
+    static const char *const words = "synchronous_standby_names was set to ''";
     uint64_t bypassed_lsn;
 
     (void)state;
@@ -115,7 +115,7 @@ static void test_an_upstream_that_somebody_sets_in_a_file_is_set_back(void **sta
     b->local->edits->asked_ms = clock_boot_ms() + PATIENCE_MS;
     append(b, "postgresql.conf", "primary_conninfo = ''\n");
     sql(b, "SELECT pg_reload_conf()", NULL, 0);
-    WAIT_FOR(b, count_in_log("somebody has changed primary_conninfo") == 1);
+    WAIT_FOR(b, count_in_log("primary_conninfo was changed") == 1);
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
 }
 
@@ -169,13 +169,13 @@ static void test_that_every_commit_waits_is_told(void **state)
     WAIT_FOR(a, strstr(a->facts.progress, "every commit waits, because too few") != NULL);
     assert_non_null(strstr(a->facts.progress, "synchronous_mode_strict=false"));
     set_sync(a, wait_for_standby("b"), "\"b\"");
-    WAIT_FOR(a, strstr(a->facts.progress, "wait for the replay on the synchronous") != NULL);
+    WAIT_FOR(a, strstr(a->facts.progress, "waiting for replay on the synchronous") != NULL);
     sql(b, "SELECT pg_wal_replay_resume()", NULL, 0);
     WAIT_FOR(a, has_ended(client, &result));
     WAIT_FOR(a, a->facts.progress[0] == '\0');
     /* Somebody else who calls himself "b" would confirm commits, too. */
     sql(a, "ALTER ROLE repl RENAME TO stranger", NULL, 0);
-    WAIT_FOR(a, strstr(a->facts.progress, "a stranger confirms") != NULL);
+    WAIT_FOR(a, strstr(a->facts.progress, "an unknown client confirms") != NULL);
     sql(a, "ALTER ROLE stranger RENAME TO repl", NULL, 0);
     WAIT_FOR(a, a->facts.progress[0] == '\0');
     /* One that hangs still counts as streaming. */
@@ -231,7 +231,7 @@ static void test_a_standby_that_does_not_answer_is_told(void **state)
     assert_true(session > 0);
     assert_int_equal(kill(postmaster(b), SIGSTOP), 0); /* So there is no other session either. */
     assert_int_equal(kill(session, SIGSTOP), 0);
-    WAIT_FOR(b, strstr(b->facts.progress, "does not answer") != NULL);
+    WAIT_FOR(b, strstr(b->facts.progress, "is not responding") != NULL);
     assert_int_equal(kill(session, SIGCONT), 0);
     assert_int_equal(kill(postmaster(b), SIGCONT), 0);
     WAIT_FOR(b, b->facts.sql_ok && b->facts.progress[0] == '\0');
@@ -384,7 +384,7 @@ static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **sta
         _exit(1);
     }
     WAIT_FOR(a, a->facts.bypassed_lsn >= lsn);
-    assert_non_null(strstr(a->facts.progress, "a stranger confirms"));
+    assert_non_null(strstr(a->facts.progress, "an unknown client confirms"));
     assert_int_equal(kill(twin, SIGKILL), 0);
     WAIT_FOR(a, has_ended(twin, &result));
     WAIT_FOR(a, a->facts.progress[0] == '\0');

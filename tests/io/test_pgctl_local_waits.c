@@ -121,11 +121,11 @@ static void test_a_standby_that_a_bulk_load_outruns_needs_no_repair(void **state
     set_sync(a, wait_for_standby("c"), "\"c\"");
     start_client(a, load);
     WAIT_FOR(
-        a, (slow_standby_confirm(), commits_have("comes from a writing transaction of the role")));
+        a, (slow_standby_confirm(), commits_have("comes from a write transaction of the role")));
     assert_true(commits_have("commits_wait: every commit waits, because the synchronous standbys "
-                             "stream, but are "));
+                             "are streaming, but are "));
     assert_true(commits_have("\"tenant\" in the database \"postgres\" (pid "));
-    assert_false(commits_have("repair"));
+    assert_false(commits_have("fix"));
 
     /* A planned stop is given up when nothing moves, and a newer age is no move. */
     progress_ms = a->facts.progress_ms;
@@ -138,7 +138,7 @@ static void test_a_standby_that_a_bulk_load_outruns_needs_no_repair(void **state
 static void test_a_standby_that_confirms_nothing_more_needs_repair(void **state)
 {
     (void)state;
-    WAIT_FOR(a, commits_have("too few synchronous standbys get WAL: repair them"));
+    WAIT_FOR(a, commits_have("too few synchronous standbys are receiving WAL: fix them"));
     assert_sql(
         a, "SELECT state FROM pg_stat_replication WHERE application_name = 'c'", "streaming");
 }
@@ -150,7 +150,7 @@ static void test_the_same_holds_for_a_standby_that_the_user_has_named(void **sta
     reload_with(a, "{\"postgresql\": {\"parameters\": {\"synchronous_standby_names\": \"c\"}}}");
     WAIT_SQL(a, "SELECT sync_state FROM pg_stat_replication WHERE application_name = 'c'", "sync");
     start_client(a, "SET synchronous_commit = on; INSERT INTO bulk VALUES ('waits')");
-    WAIT_FOR(a, (slow_standby_confirm(), commits_have("does not confirm them: WAL arrives, but")));
+    WAIT_FOR(a, (slow_standby_confirm(), commits_have("does not confirm them: WAL is arriving")));
     slow_standby_close();
     end_clients();
 }

@@ -55,7 +55,7 @@ static void test_that_wal_is_not_archived_is_told(void **state)
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     WAIT_FOR(a, strstr(found_of(&a->facts.findings, TOPIC_ARCHIVE), "old_wal_waits") != NULL);
     do_towards(a, PG_ACTION_FOLLOW, b); /* That one tells of no backlog. */
-    WAIT_FOR(a, strstr(found_of(&a->facts.findings, TOPIC_ARCHIVE), "make a new backup") != NULL);
+    WAIT_FOR(a, strstr(found_of(&a->facts.findings, TOPIC_ARCHIVE), "take a new backup") != NULL);
     configure(a, "{}");
     do_stop(a, PG_STOP_FAST);
     do_simple(a, PG_ACTION_START_STANDBY, 0);

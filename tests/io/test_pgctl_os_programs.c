@@ -156,10 +156,10 @@ static void test_commands_of_the_settings_whose_program_is_missing_are_told(void
     struct settings *settings = check(yaml);
 
     (void)state;
-    settings_assert_warning(settings, "s.yaml:1: bootstrap.copy.command: no program \"/no/copy\"");
-    settings_assert_warning(settings, "bootstrap.post_init: no program \"/no/init\"");
-    settings_assert_warning(settings, "s.yaml:3: postgresql.callbacks.on_stop: no program");
-    settings_assert_warning(settings, "postgresql.fetch.command: no program \"/no/fetch\"");
+    settings_assert_warning(settings, "s.yaml:1: bootstrap.copy.command: the program \"/no/copy\"");
+    settings_assert_warning(settings, "bootstrap.post_init: the program \"/no/init\"");
+    settings_assert_warning(settings, "s.yaml:3: postgresql.callbacks.on_stop: the program");
+    settings_assert_warning(settings, "postgresql.fetch.command: the program \"/no/fetch\"");
     settings_assert_counts(settings, 0, 4);
 }
 

@@ -196,7 +196,7 @@ static void test_a_program_that_takes_too_long_is_ended(void **state)
         limit_ms *= 4;
     } while (outcome.errors[0] == '\0');
     run_explain(&outcome.result, text, sizeof text);
-    assert_string_equal(text, "it took too long; last words: waiting");
+    assert_string_equal(text, "it timed out; last output: waiting");
 }
 
 static void test_the_first_error_explains_a_failure(void **state)

@@ -389,7 +389,7 @@ static void test_after_a_crash_clients_wait_until_pgbouncer_may_log_in_again(voi
     until_held();
     pgbouncer_hold(pgbouncer, false);
     while (pgbouncer_is_held(pgbouncer)) {
-        run_once(since_ms, "clients go on");
+        run_once(since_ms, "clients are resumed");
     }
     assert_true(clock_boot_ms() - since_ms >= 100);
     until_succeeded(begin("SELECT 1"));

@@ -475,7 +475,7 @@ static void test_a_backup_that_cannot_be_used_is_not_taken_for_data(void **state
     open_node();
     action.system_identifier = 1;
     assert_int_equal(run_action(action), PG_RESULT_FAILED);
-    assert_non_null(strstr(node.done.text, "and the cluster has 1"));
+    assert_non_null(strstr(node.done.text, "but the cluster has 1"));
     assert_int_equal(node.facts.data, PG_DATA_PARTIAL);
     /* Its WAL ends behind the record of the checkpoint, of which the label tells. */
     shell(

@@ -48,13 +48,13 @@ static void test_an_end_is_told_with_its_likely_cause(void **state)
         enum status status;
         const char *text;
     } cases[] = {
-        {SIGBUS,  STATUS_CORRUPT, "ended the reader with signal 7"                       },
-        {SIGSEGV, STATUS_CORRUPT, "ended the reader with signal 11"                      },
-        {SIGABRT, STATUS_CORRUPT, "ended the reader with signal 6"                       },
-        {SIGXCPU, STATUS_CORRUPT, "ended the reader with signal 24"                      },
-        {SIGALRM, STATUS_TIMEOUT, "within 60 s; the disk may be slow"                    },
-        {SIGKILL, STATUS_IO,      "perhaps the kernel because memory was short: signal 9"},
-        {SIGTERM, STATUS_IO,      "signal 15 (Terminated)"                               },
+        {SIGBUS,  STATUS_CORRUPT, "read it was terminated by signal 7" },
+        {SIGSEGV, STATUS_CORRUPT, "read it was terminated by signal 11"},
+        {SIGABRT, STATUS_CORRUPT, "read it was terminated by signal 6" },
+        {SIGXCPU, STATUS_CORRUPT, "read it was terminated by signal 24"},
+        {SIGALRM, STATUS_TIMEOUT, "within 60 s; the disk may be slow"  },
+        {SIGKILL, STATUS_IO,      "perhaps by the OOM killer: signal 9"},
+        {SIGTERM, STATUS_IO,      "signal 15 (Terminated)"             },
     };
 
     (void)state;

@@ -812,7 +812,7 @@ static void test_a_file_that_was_cut_off_is_refused(void **state)
     test_path(path, world->dir, "data.mdb");
     assert_int_equal(truncate(path, 5 * 4096), 0);
     assert_int_equal(store_lmdb_open(&world->settings, &world->store, &err), STATUS_CORRUPT);
-    assert_non_null(strstr(err.text, "cut off"));
+    assert_non_null(strstr(err.text, "is truncated"));
     assert_int_equal(truncate(path, 100), 0);
     assert_int_not_equal(store_lmdb_open(&world->settings, &world->store, &err), STATUS_OK);
 }

@@ -72,7 +72,8 @@ def last_primaries(lab):
     """The node that has served last, and the one that was named last. The logs know them even when
     no daemon runs."""
     text = "".join(node.log.read_text(errors="replace") for node in lab.all_nodes())
-    patterns = (r'epoch (\d+): primary is serving: "(\w+)"', r'epoch (\d+): new grant: to "(\w+)"')
+    patterns = (r'epoch (\d+): primary is serving: "(\w+)"',
+                r'epoch (\d+): (?:primary role assigned|new grant): to "(\w+)"')  # Older releases.
     return {max(re.findall(p, text), key=lambda found: int(found[0]))[1] for p in patterns}
 
 

@@ -1,7 +1,7 @@
 """The clusters that users get if they choose nothing: `make drill ORIGIN=minimal|setup|grown`.
 
-None of them has a VIP, TLS or backups. The drill names no `synchronous_mode`, `strict_reads` or
-`ttl` in them, so it judges what the product has stored.
+None of them has a VIP or backups, or requires TLS of its clients; `setup` only offers it. The drill
+sets no `synchronous_mode`, `strict_reads` or `ttl` in them, so it judges what the product stored.
 """
 
 import contextlib

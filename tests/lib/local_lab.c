@@ -647,7 +647,7 @@ void promote_past(
 
     log_text[0] = '\0';
     local_start(node->local, promote);
-    WAIT_FOR(node, count_in_log("all clients are ended") > 0);
+    WAIT_FOR(node, count_in_log("all clients are terminated") > 0);
     assert_true(proc_signal(hidden.session, SIGCONT));
     WAIT_FOR(node, has_ended(hidden.client, &result));
     WAIT_FOR(node, node->done.id == promote->id);

@@ -257,7 +257,7 @@ def stopping_cleanly(machines):
         before, unmounts, _ = said.partition("Unmounting srv-backup.mount")
         assert unmounts and "Stopped pgbaton.service" in before, machine.name
         assert ("database system is shut down" in said and "immediate shutdown" not in said
-                or "PostgreSQL is shut down, but it hangs" in said), machine.name
+                or "PostgreSQL has shut down, but hangs" in said), machine.name
         assert "archive command failed" not in said, machine.name
 
 

@@ -105,7 +105,7 @@ def test_a_jump_of_the_clock_freezes_the_server_at_once(boot):
     assert last("still up", said) - last("committed", said) < TTL
 
 
-@pytest.mark.parametrize("mode, words", [("required", "goes on feeding"), ("automatic", "not used")])
+@pytest.mark.parametrize("mode, words", [("required", "keeps feeding"), ("automatic", "not used")])
 def test_a_watchdog_that_cannot_be_stopped_resets_nothing_after_an_orderly_stop(boot, mode, words):
     said = boot("stop", mode=mode, nowayout=1)
     assert words in said
