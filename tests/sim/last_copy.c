@@ -103,7 +103,8 @@ bool last_copy_is_told(const struct sim_node *node)
         const struct ha_member_view *member = &view.members[i];
 
         for (size_t at = 0; findings_next(&member->findings, &at, &one);) {
-            if (member->member.id == node->id && strstr(one.text, "lost to a snapshot") != NULL) {
+            if (member->member.id == node->id &&
+                strstr(one.text, "lost in a revert to a snapshot") != NULL) {
                 return true;
             }
         }

@@ -96,7 +96,7 @@ static void watch_recovery(struct sim_node *primary, bool catch_up)
             catch_up || !sim_is_awake(primary) ||
                 primary->ha->grant.failed_epoch != primary->ha->cluster.epoch ||
                 (strstr(primary->ha->why_failed, "in time") == NULL &&
-                 strstr(primary->ha->why_failed, "takes long") == NULL),
+                 strstr(primary->ha->why_failed, "recovery is slow") == NULL),
             "REPLAY: gives up a recovery that makes progress, and no replica is ready");
     }
     CHECK(

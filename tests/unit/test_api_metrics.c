@@ -151,10 +151,11 @@ static void test_each_sample_is_explained(void **state)
     api_node_init(&node);
     (void)print_node();
     assert_true(text_starts_with(
-        output, "# HELP patroni_version The version of Patroni whose metrics these are.\n"
-                "# TYPE patroni_version gauge\n"
-                "patroni_version{scope=\"demo\",name=\"n1\"} 040104\n"
-                "# HELP patroni_postgres_running "));
+        output,
+        "# HELP patroni_version The Patroni version that these metrics are compatible with.\n"
+        "# TYPE patroni_version gauge\n"
+        "patroni_version{scope=\"demo\",name=\"n1\"} 040104\n"
+        "# HELP patroni_postgres_running "));
     for (size_t i = 0; i < ARRAY_SIZE(samples); i++) {
         char line[200];
 

@@ -449,13 +449,13 @@ static void test_a_public_reason_quotes_no_value(void **state)
 {
     static const char *const cases[][2] = {
         {"[041]: unable to open '/r/a': [13] Permission denied",
-         "unable to open '/r/a': [13] Permission denied"    },
+         "unable to open '/r/a': [13] Permission denied"      },
         {"[049]: unable to connect to 'bucket.s3.test:443': [111] Connection refused",
-         "unable to connect to [...]"                       },
+         "unable to connect to [...]"                         },
         {"[029]: key/value found outside of section at line 1: pass=secret",
-         "key/value found outside of section at line 1[...]"},
+         "key/value found outside of section at line 1[...]"  },
         {"[032]: 'secret' is not valid for 'process-max' option",
-         "an option in its file has a wrong value"          },
+         "an option in its configuration has an invalid value"},
     };
     char reason[200];
 

@@ -60,15 +60,15 @@ static void test_formats_that_are_not_understood_are_refused(void **state)
         const char *format;
         const char *want;
     } cases[] = {
-        {"%(colour)s",      "no field at \"%(colour)s\""},
-        {"%(message",       "no field at \"%(message\"" },
-        {"%()s",            "no field at \"%()s\""      },
-        {"%(message)",      "expected \"s\" at \"\""    },
-        {"%(message)d",     "expected \"s\" at \"d\""   },
-        {"%(message)9999s", "expected \"s\" at \"9s\""  },
-        {"50% of it",       "at \"% of it\""            },
-        {"%",               "at \"%\""                  },
-        {"%s",              "at \"%s\""                 },
+        {"%(colour)s",      "unknown field at \"%(colour)s\""},
+        {"%(message",       "unknown field at \"%(message\"" },
+        {"%()s",            "unknown field at \"%()s\""      },
+        {"%(message)",      "expected \"s\" at \"\""         },
+        {"%(message)d",     "expected \"s\" at \"d\""        },
+        {"%(message)9999s", "expected \"s\" at \"9s\""       },
+        {"50% of it",       "at \"% of it\""                 },
+        {"%",               "at \"%\""                       },
+        {"%s",              "at \"%s\""                      },
     };
 
     (void)state;

@@ -91,7 +91,7 @@ static void test_lines_say_what_is_wrong_and_what_helps(void **state)
     check_find(&fixture->check, "port", "n1", FINDING_SETTING_INVALID, "8008\nis taken");
     assert_string_equal(
         print(fixture), "1 wrong, 1 warning, 1 note, 1 ok\n"
-                        "warning  boot       the daemon does not start with this machine; "
+                        "warning  boot       the daemon does not start at boot; "
                         "`systemctl enable pgbaton` [service_disabled]\n"
                         "wrong    port   n1  8008 is taken [setting_invalid]\n");
     assert_int_equal(check_worst(&fixture->check), 2);
@@ -139,8 +139,8 @@ static void test_a_certificate_warns_a_month_before_its_end(void **state)
     } cases[] = {
         {NOW_MS + 31 * DAY_MS, CHECK_OK,      "ok"                         },
         {NOW_MS + 29 * DAY_MS, CHECK_WARNING, "raft.certfile expires in 29"},
-        {NOW_MS,               CHECK_WRONG,   "has expired 0 days ago"     },
-        {NOW_MS - 3 * DAY_MS,  CHECK_WRONG,   "has expired 3 days ago"     },
+        {NOW_MS,               CHECK_WRONG,   "expired 0 days ago"         },
+        {NOW_MS - 3 * DAY_MS,  CHECK_WRONG,   "expired 3 days ago"         },
         {0,                    CHECK_WRONG,   "cannot be read"             },
     };
     struct fixture *fixture = *state;
@@ -259,36 +259,36 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
         enum check_state want;
         const char *part;
     } cases[] = {
-        {CLUSTER,      "\"scope\"",                                                            "\"pause\": true, \"scope\"",                   CHECK_WARNING, "pgbatonctl resume"                             },
-        {CLUSTER,      "\"leader\"",                                                           "\"replica\"",                                  CHECK_WRONG,   "no node is primary"                            },
-        {CLUSTER,      "\"streaming\"",                                                        "\"unknown\"",                                  CHECK_WRONG,   "pgbatonctl member remove n2"                   },
-        {CLUSTER,      "\"streaming\"",                                                        "\"starting\"",                                 CHECK_WARNING, "n2  replica, starting"                         },
+        {CLUSTER,      "\"scope\"",                                                            "\"pause\": true, \"scope\"",                   CHECK_WARNING, "pgbatonctl resume"                          },
+        {CLUSTER,      "\"leader\"",                                                           "\"replica\"",                                  CHECK_WRONG,   "no node is primary"                         },
+        {CLUSTER,      "\"streaming\"",                                                        "\"unknown\"",                                  CHECK_WRONG,   "pgbatonctl member remove n2"                },
+        {CLUSTER,      "\"streaming\"",                                                        "\"starting\"",                                 CHECK_WARNING, "n2  replica, starting"                      },
         {CLUSTER,      "\"streaming\"",                                                        "\"streaming\", \"pending_restart\": true",     CHECK_WARNING,
-         "pgbatonctl restart demo n2"                                                                                                                                                                         },
+         "pgbatonctl restart demo n2"                                                                                                                                                                      },
         {CLUSTER,      ",{\"name\": \"n3\", \"role\": \"replica\", \"state\": \"streaming\"}", "",
-         CHECK_WRONG,                                                                                                                                         "name 3 nodes, and the cluster has 2 members"   },
+         CHECK_WRONG,                                                                                                                                         "list 3 nodes, but the cluster has 2 members"},
         {CLUSTER,      "\"leader\"",                                                           "\"leader\", \"no_synchronous_replica\": true", CHECK_WARNING,
-         "can take over only on request"                                                                                                                                                                      },
-        {STATE_OF_N2,  "0.1.0",                                                                "0.0.9",                                        CHECK_WARNING, "n1 has 0.1.0, n2 has 0.0.9"                    },
-        {N2_IS_SILENT, NULL,                                                                   NULL,                                           CHECK_WRONG,   "only 2 of them answer, and the cluster needs 2"},
-        {STATE_OF_N2,  "150018",                                                               "150003",                                       CHECK_WARNING, "n2 has 15.3"                                   },
-        {STATE_OF_N2,  "2.36",                                                                 "2.41",                                         CHECK_WARNING, "REINDEX"                                       },
+         "can take over only manually"                                                                                                                                                                     },
+        {STATE_OF_N2,  "0.1.0",                                                                "0.0.9",                                        CHECK_WARNING, "n1 has 0.1.0, n2 has 0.0.9"                 },
+        {N2_IS_SILENT, NULL,                                                                   NULL,                                           CHECK_WRONG,   "only 2 of them respond, and a majority is 2"},
+        {STATE_OF_N2,  "150018",                                                               "150003",                                       CHECK_WARNING, "n2 has 15.3"                                },
+        {STATE_OF_N2,  "2.36",                                                                 "2.41",                                         CHECK_WARNING, "REINDEX"                                    },
         {STATE_OF_N2,  "1728000000000",                                                        "1728000090000",                                CHECK_WARNING,
-         "that of n2 is 90.0 s ahead of that of n1"                                                                                                                                                           },
+         "the clock of n2 is 90.0 s ahead of the clock of n1"                                                                                                                                              },
         {STATE_OF_N2,  "\"connected\": true, \"why\": \"\"",
          "\"connected\": false, \"why\": \"wrong password\"",                                                                                  CHECK_WRONG,
-         "n2  has no connection to 10.0.0.1:2222: wrong password"                                                                                                                                             },
+         "n2  has no connection to 10.0.0.1:2222: wrong password"                                                                                                                                          },
         {STATE_OF_N2,  "\"connected\": true, \"why\": \"\"",
          "\"connected\": false, \"why\": \"could not connect: connection refused\"",                                                           CHECK_WRONG,
-         "/etc/hosts"                                                                                                                                                                                         },
+         "/etc/hosts"                                                                                                                                                                                      },
         {STATE_OF_N2,  "\"store_commit_last_ms\": 2",                                          "\"store_commit_last_ms\": 900",                CHECK_WARNING,
-         "900 ms"                                                                                                                                                                                             },
-        {STATE_OF_N2,  "\"ready\"",                                                            "\"missing\"",                                  CHECK_WARNING, "modprobe softdog"                              },
-        {STATE_OF_N2,  "\"clock_kept\": true",                                                 "\"clock_kept\": false",                        CHECK_WARNING, "chrony"                                        },
-        {STATE_OF_N2,  "\"free_bytes\": 50",                                                   "\"free_bytes\": 1",                            CHECK_WRONG,   "[disk_nearly_full]"                            },
+         "900 ms"                                                                                                                                                                                          },
+        {STATE_OF_N2,  "\"ready\"",                                                            "\"missing\"",                                  CHECK_WARNING, "modprobe softdog"                           },
+        {STATE_OF_N2,  "\"clock_kept\": true",                                                 "\"clock_kept\": false",                        CHECK_WARNING, "chrony"                                     },
+        {STATE_OF_N2,  "\"free_bytes\": 50",                                                   "\"free_bytes\": 1",                            CHECK_WRONG,   "[disk_nearly_full]"                         },
         {STATE_OF_N2,  "\"free_bytes\": 50",
          "\"error\": \"Read-only file system\", \"free_bytes\": 50",                                                                           CHECK_WRONG,
-         "nothing can be written to pg_wal: Read-only"                                                                                                                                                        },
+         "nothing can be written to pg_wal: Read-only"                                                                                                                                                     },
     };
     struct fixture *fixture = *state;
 
@@ -306,7 +306,7 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
     check_changed(fixture, CLUSTER, without_n3, "");
     expect(fixture, CHECK_WRONG, "settings set raft.partner_addrs='10.0.0.2:2222'` here");
     check_changed(fixture, CLUSTER, without_n1, "");
-    assert_non_null(strstr(print(fixture), "take it out of raft.partner_addrs"));
+    assert_non_null(strstr(print(fixture), "delete it from raft.partner_addrs"));
 }
 
 static void test_another_revision_of_the_same_version_is_told(void **state)
@@ -428,7 +428,7 @@ static void test_a_name_that_another_node_has_is_found_before_the_start(void **s
     check_own_name(&fixture->check, "n1", "10.0.0.1:2222", &n1, 1);
     assert_string_equal(print(fixture), "0 ok\n");
     check_own_name(&fixture->check, "n1", "10.0.0.2:2222", &n1, 1);
-    expect(fixture, CHECK_WRONG, "10.0.0.1:2222 has this name already");
+    expect(fixture, CHECK_WRONG, "10.0.0.1:2222 already uses this name");
 }
 
 /* --- A machine that is ready for its first start. Each case changes one thing. --- */
@@ -474,7 +474,7 @@ static void test_a_copied_file_is_noticed_by_its_address(void **state)
     here.is_on_one_machine = true;
     expect_here(fixture, &here, CHECK_OK, "ok");
     here.ports[0].kind = HERE_HOST_UNKNOWN;
-    expect_here(fixture, &here, CHECK_WRONG, "does not know the name");
+    expect_here(fixture, &here, CHECK_WRONG, "cannot resolve the host name");
 }
 
 static void test_a_member_in_another_network_is_not_told_to_change_its_addresses(void **state)
@@ -524,11 +524,11 @@ static void test_a_database_that_is_there_must_fit(void **state)
     expect_here(fixture, &here, CHECK_WRONG, "has files, but no database");
     here.has_other_files = false;
     here.data_major = 15;
-    expect_here(fixture, &here, CHECK_WARNING, "not of this cluster");
+    expect_here(fixture, &here, CHECK_WARNING, "does not belong to this cluster");
     here.was_member = true;
     expect_here(fixture, &here, CHECK_OK, "ok");
     here.data_major = 13;
-    expect_here(fixture, &here, CHECK_WRONG, "programs of version 13");
+    expect_here(fixture, &here, CHECK_WRONG, "binaries of version 13");
     here = ready();
     here.program_major = 12;
     expect_here(fixture, &here, CHECK_WRONG, "too old");
@@ -562,7 +562,7 @@ static void test_a_login_tells_what_a_failover_would_need(void **state)
         {true,  SQL_FAILURE_NONE,     CHECK_OK,      "1 ok"                                   },
         {true,  SQL_FAILURE_STARTING, CHECK_OK,      "0 ok"                                   },
         {true,  SQL_FAILURE_AUTH,     CHECK_WRONG,   "host replication rep 10.0.0.1/32 scram-"},
-        {false, SQL_FAILURE_AUTH,     CHECK_WARNING, "needs it for pg_rewind"                 },
+        {false, SQL_FAILURE_AUTH,     CHECK_WARNING, "needs them for pg_rewind"               },
         {true,  SQL_FAILURE_TIMEOUT,  CHECK_WRONG,   "postgresql.listen"                      },
     };
     struct fixture *fixture = *state;
@@ -588,11 +588,11 @@ static void test_a_login_tells_what_a_failover_would_need(void **state)
                              .from = "10.0.0.1",
                              .failure = SQL_FAILURE_AUTH,
                              .has_lines = true});
-    expect(fixture, CHECK_WARNING, "change the settings file of each node");
+    expect(fixture, CHECK_WARNING, "edit postgresql.pg_hba in the settings file of each node");
     begin(fixture);
     check_login(
         &fixture->check, &(struct here_login){.member = "n2", .user = "rep", .took_ms = 3400});
-    expect(fixture, CHECK_WARNING, "only after 3400 ms");
+    expect(fixture, CHECK_WARNING, "takes 3400 ms");
     begin(fixture);
     check_login(
         &fixture->check, &(struct here_login){
@@ -611,11 +611,11 @@ static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest
         const char *said;
     } cases[] = {
         {"replica",        "{}",
-         "2 s: with this ttl, a failover begins when the primary is silent for 1 s; the longest in "
-         "the last day was 0.7 s"                                                              },
-        {"quorum_standby", "{}",                       "is silent for 0.6 s"                   },
-        {"quorum_standby", "{}",                       "is usual; `pgbatonctl why --all` tells"},
-        {"quorum_standby", "{\"strict_reads\": true}", "is silent for 1 s"                     },
+         "2 s: with this ttl, a failover starts when the primary has not responded for 1 s; the "
+         "longest gap in the last day was 0.7 s"                                                },
+        {"quorum_standby", "{}",                       "has not responded for 0.6 s"            },
+        {"quorum_standby", "{}",                       "is normal; `pgbatonctl why --all` shows"},
+        {"quorum_standby", "{\"strict_reads\": true}", "has not responded for 1 s"              },
     };
     static const unsigned silences_ms[] = {200, 9000, 700}; /* The second node was cut off. */
     struct fixture *fixture = *state;
@@ -665,7 +665,7 @@ static void test_clients_that_wait_in_pgbouncer_are_told(void **state)
     check_pool_wait(&fixture->check, "/run", 2);
     expect(fixture, CHECK_OK, "");
     check_pool_wait(&fixture->check, "/run", 30);
-    expect(fixture, CHECK_WRONG, "has waited for 30 s, so it is paused");
+    expect(fixture, CHECK_WRONG, "has been waiting for 30 s, so PgBouncer is paused");
 }
 
 static void test_a_container_gets_no_advice_for_systemd(void **state)
@@ -728,7 +728,7 @@ static void test_what_years_do_to_databases_has_its_lines(void **state)
     /* A user who may create databases chooses the name, and forges no line. */
     assert_true(databases_read("3", "app\nok  all\x1b[2J", "0", &one));
     check_add(&fixture->check, "database", "n1", &one);
-    expect(fixture, CHECK_WRONG, "\"app ok  all [2J\" was made");
+    expect(fixture, CHECK_WRONG, "\"app ok  all [2J\" was created");
     text_init(&text, query, sizeof query);
     databases_query(14, 1, &text);
     assert_null(strstr(query, "datcollversion"));
@@ -815,7 +815,7 @@ static void test_programs_that_wait_for_a_restart_are_told(void **state)
         const char *want; /* NULL: nothing. */
     } cases[] = {
         {"postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)", 150017,
-         "15.17 runs here, and 15.18 is installed"                           },
+         "15.17 is running here, but 15.18 is installed"                     },
         {"postgres (PostgreSQL) 15.18",                          150018, NULL},
         {"postgres (PostgreSQL) 15.18",                          150019, NULL},
         {"postgres (PostgreSQL) 18.1",                           150018, NULL},

@@ -78,8 +78,8 @@ static void test_each_warning_has_its_remedy(void **state)
     assert_warns("\"votes\": 2, \"state\": \"ok\"", "dc1 has 2 of the 4 votes", "three sites");
     assert_warns("\"votes\": 3, \"state\": \"no_primary\"", "no majority", "three sites");
     assert_warns(
-        "\"votes\": 1, \"state\": \"none\", \"confirms_alone\": true", "before it has left dc1",
-        "prefer_remote");
+        "\"votes\": 1, \"state\": \"none\", \"confirms_alone\": true",
+        "while it exists only in dc1", "prefer_remote");
     assert_warns(
         "\"votes\": 3, \"state\": \"none\", \"confirms_alone\": true", "three sites",
         "prefer_remote");

@@ -77,8 +77,8 @@ static void test_the_nodes_say_which_member_is_no_candidate(void **state)
         {"{\"role\": \"replica\"}",                                             ""                     },
         {"{\"role\": \"replica\", \"tags\": {\"nofailover\": true}}",           ""                     },
         {"{\"role\": \"replica\", \"cannot_take_over\": \"is not reachable\"}", "is not reachable"     },
-        {"{\"role\": \"leader\"}",                                              "is the leader already"},
-        {"{\"role\": \"standby_leader\"}",                                      "is the leader already"},
+        {"{\"role\": \"leader\"}",                                              "is already the leader"},
+        {"{\"role\": \"standby_leader\"}",                                      "is already the leader"},
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

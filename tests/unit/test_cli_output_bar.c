@@ -46,7 +46,7 @@ static void the_time_left_follows_the_recent_speed(void **state)
     assert_string_equal(
         printed(&bar), "[#####---------------]  25%  1.0 of 4.0 GB, 1 h 35 min left");
     bar_note(&bar, 91000, 1040 * MB, 4096 * MB);
-    assert_string_equal(printed(&bar), "[#####---------------]  25%  1.0 of 4.0 GB, stands still");
+    assert_string_equal(printed(&bar), "[#####---------------]  25%  1.0 of 4.0 GB, stalled");
 }
 
 static void work_may_begin_again_or_outgrow_its_estimate(void **state)

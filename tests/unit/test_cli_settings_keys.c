@@ -92,11 +92,11 @@ static void test_a_key_without_an_effect_is_refused_with_the_right_way(void **st
     assert_refused("bootstrap.dcs.ttl", "5", "edit-config -s ttl=");
     assert_refused("postgresql.parameters.max_connections", "9", "-p max_connections=");
     assert_refused("work_mem", "9MB", "-p work_mem=");
-    assert_refused("postgresql.bin_dri", NULL, "do you mean postgresql.bin_dir?");
+    assert_refused("postgresql.bin_dri", NULL, "did you mean postgresql.bin_dir?");
     assert_refused("namespace", "a", "has no effect");
     assert_refused("log", "a", "is a section");
-    assert_refused("site.a", "b", "no map");
-    assert_refused("tags.", "b", "is no key");
+    assert_refused("site.a", "b", "not a map");
+    assert_refused("tags.", "b", "is not a valid key");
     assert_refused("site", "", "settings unset");
 }
 

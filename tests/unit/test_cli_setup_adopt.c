@@ -111,7 +111,7 @@ static void test_a_cluster_that_would_lose_something_is_refused(void **state)
         {"{members: [{name: a, scheduled_restart: {schedule: x}}]}",                          "flush CLUSTER restart"   },
         {"{members: [{name: a}], scheduled_switchover: {at: x}}",                             "flush CLUSTER switchover"},
         {"{members: [{name: a, api_url: 'http://h:1/'}, {name: b, api_url: 'http://h:2/'}]}",
-         "a and b have the same host"                                                                                   },
+         "a and b are on the same host"                                                                                 },
     };
     struct settings *settings = settings_new();
     struct err err;

@@ -35,24 +35,24 @@ static void test_each_node_of_a_whole_cluster_may_stop(void **state)
 {
     (void)state;
     expect("n1", THREE, STRICT, STOP_OK, "takes over");
-    expect("n2", THREE, STRICT, STOP_OK, "n1 stays the primary");
+    expect("n2", THREE, STRICT, STOP_OK, "n1 remains the primary");
     expect("n1", WITH(WITNESS), "{}", STOP_OK, "takes over");
-    expect("w", WITH(WITNESS), STRICT, STOP_OK, "n1 stays");
-    expect("n2", THREE "request: {kind: switchover, at: later}", "{}", STOP_OK, "n1 stays");
+    expect("w", WITH(WITNESS), STRICT, STOP_OK, "n1 remains");
+    expect("n2", THREE "request: {kind: switchover, at: later}", "{}", STOP_OK, "n1 remains");
 }
 
 static void test_only_voters_that_stay_make_the_majority(void **state)
 {
     (void)state;
     expect("n2", WITH(REPLICA("n3", "voter: true")), "{}", STOP_NOT_NOW, "n3 is down");
-    expect("n3", WITH(REPLICA("n3", "voter: true")), "{}", STOP_OK, "n1 stays");
+    expect("n3", WITH(REPLICA("n3", "voter: true")), "{}", STOP_OK, "n1 remains");
     expect("n2", WITH(REPLICA("n3", UP ", stopping: true")), "{}", STOP_NOT_NOW, "n3 is down");
     expect("n2", WITH(REPLICA("n3", "fresh: true")), "{}", STOP_NOT_NOW, "n3 has no vote yet");
     expect(
         "n2", "members: [" PRIMARY REPLICA("n2", "fresh: true") "{name: n3}]", "{}", STOP_NOT_NOW,
         "n3 is down");
-    expect("n2", WITH(REPLICA("n3", "novote: true")), "{}", STOP_NEVER, "three nodes");
-    expect("n3", WITH(REPLICA("n3", "novote: true")), "{}", STOP_OK, "n1 stays");
+    expect("n2", WITH(REPLICA("n3", "novote: true")), "{}", STOP_NEVER, "three voters");
+    expect("n3", WITH(REPLICA("n3", "novote: true")), "{}", STOP_OK, "n1 remains");
 }
 
 static void test_the_others_need_a_primary(void **state)
@@ -61,7 +61,9 @@ static void test_the_others_need_a_primary(void **state)
     expect("n1", "members: [" PRIMARY "]", "{}", STOP_NEVER, "no other node");
     expect("n2", "members: []", "{}", STOP_NOT_NOW, "no primary");
     expect("n2", THREE "pause: true", "{}", STOP_NOT_NOW, "paused");
-    expect("n2", THREE "request: {kind: switchover}", "{}", STOP_NOT_NOW, "being changed");
+    expect(
+        "n2", THREE "request: {kind: switchover}", "{}", STOP_NOT_NOW,
+        "a switchover or failover is in progress");
     expect(
         "n1", "members: [" PRIMARY WITNESS REPLICA("n2", UP ", cannot_take_over: lags") "]", "{}",
         STOP_NOT_NOW, "n2 lags");
@@ -75,22 +77,22 @@ static void test_the_primary_waits_until_a_replica_has_its_logical_slots(void **
     expect(
         "n1", "members: [" PRIMARY LACKING("n2") LACKING("n3") "]", "{}", STOP_NOT_NOW,
         "logical slot");
-    expect("n2", "members: [" PRIMARY LACKING("n2") LACKING("n3") "]", "{}", STOP_OK, "n1 stays");
+    expect("n2", "members: [" PRIMARY LACKING("n2") LACKING("n3") "]", "{}", STOP_OK, "n1 remains");
     expect("n1", WITH(LACKING("n3")), "{}", STOP_OK, "takes over");
 }
 
 static void test_commits_must_go_on(void **state)
 {
     (void)state;
-    expect("n1", WITH(WITNESS), STRICT, STOP_NEVER, "every commit would wait");
-    expect("n2", WITH(WITNESS), STRICT, STOP_NEVER, "every commit would wait");
-    expect("n2", WITH(WITNESS), "synchronous_mode_strict: true", STOP_OK, "n1 stays");
+    expect("n1", WITH(WITNESS), STRICT, STOP_NEVER, "all commits would wait");
+    expect("n2", WITH(WITNESS), STRICT, STOP_NEVER, "all commits would wait");
+    expect("n2", WITH(WITNESS), "synchronous_mode_strict: true", STOP_OK, "n1 remains");
     expect("n2", WITH("{name: n3, state: starting, " UP "}"), STRICT, STOP_NOT_NOW, "on n1 would");
     expect("n2", THREE, STRICT "synchronous_cross_site: remote_only", STOP_NOT_NOW, "on n1 would");
-    expect("n3", THREE, STRICT "synchronous_cross_site: remote_only", STOP_OK, "n1 stays");
+    expect("n3", THREE, STRICT "synchronous_cross_site: remote_only", STOP_OK, "n1 remains");
     expect(
         "n2", THREE, "postgresql: {parameters: {synchronous_standby_names: n2}}", STOP_NEVER,
-        "your own");
+        "you set synchronous_standby_names yourself");
 }
 
 #define STARTING(more) "{name: n3, role: replica, state: starting, " more "},"
@@ -98,40 +100,40 @@ static void test_commits_must_go_on(void **state)
 static void test_the_only_replica_that_streams_waits_for_another_one(void **state)
 {
     (void)state;
-    expect("n2", WITH(STARTING(UP)), "{}", STOP_NOT_NOW, "one machine only; n3 does not stream");
-    expect("n1", WITH(STARTING(UP)), "{}", STOP_NOT_NOW, "only one replica streams");
+    expect("n2", WITH(STARTING(UP)), "{}", STOP_NOT_NOW, "only one machine; n3 is not streaming");
+    expect("n1", WITH(STARTING(UP)), "{}", STOP_NOT_NOW, "only one replica is streaming");
     expect(
         "n2", WITH("{name: n3, role: replica, state: in archive recovery, " UP "}"), "{}",
-        STOP_NOT_NOW, "only replica that streams");
+        STOP_NOT_NOW, "only streaming replica");
     expect(
         "n2", WITH(WITNESS REPLICA("n3", "novote: true, fresh: true, leaving: true")), "{}",
-        STOP_NOT_NOW, "n3 does not stream");
+        STOP_NOT_NOW, "n3 is not streaming");
 }
 
 static void test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica(void **state)
 {
     (void)state;
-    expect("n3", WITH(STARTING(UP)), "{}", STOP_OK, "n1 stays");
-    expect("w", WITH(STARTING(UP) WITNESS), "{}", STOP_OK, "n1 stays");
-    expect("n2", WITH(WITNESS), "{}", STOP_OK, "n1 stays");
-    expect("n2", WITH(STARTING(UP ", tags: {nostream: true}")), "{}", STOP_OK, "n1 stays");
-    expect("n2", WITH(STARTING(UP) REPLICA("n4", UP)), "{}", STOP_OK, "n1 stays");
+    expect("n3", WITH(STARTING(UP)), "{}", STOP_OK, "n1 remains");
+    expect("w", WITH(STARTING(UP) WITNESS), "{}", STOP_OK, "n1 remains");
+    expect("n2", WITH(WITNESS), "{}", STOP_OK, "n1 remains");
+    expect("n2", WITH(STARTING(UP ", tags: {nostream: true}")), "{}", STOP_OK, "n1 remains");
+    expect("n2", WITH(STARTING(UP) REPLICA("n4", UP)), "{}", STOP_OK, "n1 remains");
     expect("n1", WITH(STARTING(UP) REPLICA("n4", UP)), "{}", STOP_OK, "takes over");
     expect(
         "n2",
         "members: [" PRIMARY STARTING(UP) "{name: n2, role: replica, state: stopped, " UP "}]",
-        "{}", STOP_OK, "n1 stays");
+        "{}", STOP_OK, "n1 remains");
 }
 
 static void test_the_archive_must_get_no_gap(void **state)
 {
     (void)state;
     expect("n1", THREE BACKLOG, "{}", STOP_NOT_NOW, "gap");
-    expect("n2", THREE BACKLOG, "{}", STOP_OK, "n1 stays");
+    expect("n2", THREE BACKLOG, "{}", STOP_OK, "n1 remains");
     expect("n1", THREE BACKLOG, "postgresql: {parameters: {wal_keep_size: 1GB}}", STOP_OK, "over");
     expect(
         "n2", THREE "findings: [{member: n2, code: old_wal_waits, level: warning, text: waits}]",
-        "{}", STOP_NOT_NOW, "still lacks WAL");
+        "{}", STOP_NOT_NOW, "has not been archived yet");
 }
 
 int main(void)

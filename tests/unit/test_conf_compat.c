@@ -12,21 +12,21 @@ static void test_fields_of_a_line_come_as_a_text_or_a_list(void **state)
         bool is_json;
         bool is_error;
     } cases[] = {
-        {"",                                                               NULL,                                 NULL,                                                            true,  false},
-        {"format: ''",                                                     NULL,                                 NULL,                                                            false, false},
-        {"format: '%(message)s'",                                          "%(message)s",                        NULL,                                                            false, false},
-        {"format: '%(message)s'",                                          "%(message)s",                        NULL,                                                            true,  false},
-        {"format: [message, levelname]",                                   "%(message)s%(levelname)s",           NULL,                                                            true,  false},
+        {"",                                                               NULL,                                 NULL,                                  true,  false},
+        {"format: ''",                                                     NULL,                                 NULL,                                  false, false},
+        {"format: '%(message)s'",                                          "%(message)s",                        NULL,                                  false, false},
+        {"format: '%(message)s'",                                          "%(message)s",                        NULL,                                  true,  false},
+        {"format: [message, levelname]",                                   "%(message)s%(levelname)s",           NULL,                                  true,  false},
         {"format: [message, {levelname: level}, {asctime: '@timestamp'}]",
-         "%(message)s%(levelname:level)s%(asctime:@timestamp)s",                                                 NULL,                                                            true,  false},
+         "%(message)s%(levelname:level)s%(asctime:@timestamp)s",                                                 NULL,                                  true,  false},
         {"format: {message: msg, levelname: level}",                       "%(message:msg)s%(levelname:level)s", NULL,
-         true,                                                                                                                                                                           false},
-        {"format: []",                                                     NULL,                                 NULL,                                                            true,  false},
-        {"format: [message]",                                              NULL,                                 "format: is ignored, because a list of fields needs type: json",
-         false,                                                                                                                                                                          false},
-        {"format: [[message]]",                                            NULL,                                 "format[0]: a list is no field",                                 true,  true },
-        {"format: [{message: [a]}]",                                       NULL,                                 "message: a list is no name of a field",                         true,  true },
-        {"format: ['a)b']",                                                NULL,                                 "\"a)b\" is no field of a log line",                             true,  true },
+         true,                                                                                                                                                 false},
+        {"format: []",                                                     NULL,                                 NULL,                                  true,  false},
+        {"format: [message]",                                              NULL,
+         "format: is ignored, because a list of fields requires type: json",                                                                            false, false},
+        {"format: [[message]]",                                            NULL,                                 "format[0]: a list is not a field",    true,  true },
+        {"format: [{message: [a]}]",                                       NULL,                                 "message: a list is not a field name", true,  true },
+        {"format: ['a)b']",                                                NULL,                                 "\"a)b\" is not a log field",          true,  true },
     };
 
     (void)state;
@@ -79,7 +79,7 @@ static void test_ciphers_are_those_of_gnutls_or_a_list_of_openssl(void **state)
         settings_assert_counts(settings, 0, cases[i].is_openssl);
         if (cases[i].is_openssl) {
             settings_assert_warning(
-                settings, "is a list of OpenSSL, which stands for TLS 1.2 and later");
+                settings, "is an OpenSSL cipher list, which is treated as TLS 1.2 or later");
             assert_string_not_equal(got, node->text);
         } else {
             assert_string_equal(got, node->text);

@@ -124,88 +124,87 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
         const char *yaml;
         const char *error;
     } cases[] = {
-        {GOOD "bootstrap: {initdb: [-k]}",                                                               "\"-k\" is left out; give the long name"                     },
+        {GOOD "bootstrap: {initdb: [-k]}",                                                               "\"-k\" is ignored; use the long name"                         },
         {NAMES API RAFT "postgresql: {create_replica_methods: [a: b], x: {command: c}}",
-         "create_replica_methods[0]: a map is not right; give text"                                                                                                   },
+         "create_replica_methods[0]: a map is not valid; specify text"                                                                                                  },
         {GOOD "log: {level: LOUD}",
-         "s.yaml:6: log.level: \"LOUD\" is not right; give one of DEBUG|INFO|WARNING"                                                                                 },
-        {GOOD "log: {file_num: -1}",                                                                     "log.file_num: \"-1\" is not right; give a whole number, 0.."},
-        {GOOD "log:\n  file_size: huge\n",                                                               "s.yaml:7: log.file_size: \"huge\" is not right"             },
+         "s.yaml:6: log.level: \"LOUD\" is not valid; specify one of DEBUG|INFO|WARNING"                                                                                },
+        {GOOD "log: {file_num: -1}",                                                                     "log.file_num: \"-1\" is not valid; specify an integer, 0.."   },
+        {GOOD "log:\n  file_size: huge\n",                                                               "s.yaml:7: log.file_size: \"huge\" is not valid"               },
         {GOOD "log: {format: '%(colour)s'}",
-         "s.yaml:6: log.format: no field at \"%(colour)s\"; use those of Python"                                                                                      },
-        {GOOD "log: [a]",                                                                                "log: a list is not right; give a map"                       },
-        {GOOD "log: {mode: 9}",                                                                          "log.mode: \"9\""                                            },
-        {GOOD "tags: {nofailover: maybe}",                                                               "tags.nofailover: \"maybe\" is not right; give true"         },
-        {GOOD "tags: text",                                                                              "tags: \"text\" is not right; give a map"                    },
+         "s.yaml:6: log.format: unknown field at \"%(colour)s\"; use the fields of Python"                                                                              },
+        {GOOD "log: [a]",                                                                                "log: a list is not valid; specify a map"                      },
+        {GOOD "log: {mode: 9}",                                                                          "log.mode: \"9\""                                              },
+        {GOOD "tags: {nofailover: maybe}",                                                               "tags.nofailover: \"maybe\" is not valid; specify true"        },
+        {GOOD "tags: text",                                                                              "tags: \"text\" is not valid; specify a map"                   },
         {NAMES API RAFT "postgresql: {pg_hba: [a, b: c]}",
-         "postgresql.pg_hba[1]: a map is not right; give text, in quotes"                                                                                             },
+         "postgresql.pg_hba[1]: a map is not valid; specify text, in quotes"                                                                                            },
         {NAMES API RAFT "postgresql: {authentication: {rewind: {sslmode: verify_full}}}",
-         "\"verify_full\" is not right; give one of "
-         "disable|allow|prefer|require|verify-ca|verify-full"                                                                                                         },
-        {GOOD "witness: [1]",                                                                            "witness: a list is not right; give true or false"           },
-        {GOOD "watchdog: {safety_margin: -2}",                                                           "-1..3600"                                                   },
+         "\"verify_full\" is not valid; specify one of "
+         "disable|allow|prefer|require|verify-ca|verify-full"                                                                                                           },
+        {GOOD "witness: [1]",                                                                            "witness: a list is not valid; specify true or false"          },
+        {GOOD "watchdog: {safety_margin: -2}",                                                           "-1..3600"                                                     },
         {GOOD "bootstrap: {dcs: {ttl: 0.5}}",
-         "s.yaml:6: bootstrap.dcs.ttl: \"0.5\" is not right; give seconds"                                                                                            },
+         "s.yaml:6: bootstrap.dcs.ttl: \"0.5\" is not valid; specify seconds"                                                                                           },
         {GOOD "bootstrap: {dcs: {postgresql: {parameters: {max_connections: x}}}}",
-         "bootstrap.dcs.postgresql.parameters.max_connections: \"x\" is not right; give a whole "
-         "number, 25 or more"                                                                                                                                         },
-        {GOOD "bootstrap: {method: mine}",                                                               "bootstrap.mine has no command"                              },
+         "bootstrap.dcs.postgresql.parameters.max_connections: \"x\" is not valid; specify an "
+         "integer of at least 25"                                                                                                                                       },
+        {GOOD "bootstrap: {method: mine}",                                                               "bootstrap.mine has no command"                                },
         {GOOD "bootstrap: {initdb: [{pgdata: x}]}",
-         "bootstrap.initdb[0]: the daemon sets the option \"pgdata\""                                                                                                 },
-        {GOOD "bootstrap: {initdb: [nosync]}",                                                           "option \"nosync\""                                          },
-        {GOOD "bootstrap: {initdb: [{a: 1, b: 2}]}",                                                     "is not an option"                                           },
-        {GOOD "bootstrap: {users: {bob: secret}}",                                                       "bootstrap.users.bob: is not a user"                         },
-        {NAMES API RAFT "postgresql: [1]",                                                               "postgresql: a list is not right"                            },
-        {"scope: s\nname: 'a b'\n" API RAFT POSTGRESQL,                                                  "name: \"a b\" cannot be a name"                             },
-        {"scope: s\nname: '*'\n" API RAFT POSTGRESQL,                                                    "name: \"*\" cannot be a name"                               },
-        {"scope: s\nname: $(hostname)\n" API RAFT POSTGRESQL,                                            "cannot be a name"                                           },
-        {"scope: s\nname: <node>\n" API RAFT POSTGRESQL,                                                 "cannot be a name"                                           },
+         "bootstrap.initdb[0]: the daemon sets the option \"pgdata\""                                                                                                   },
+        {GOOD "bootstrap: {initdb: [nosync]}",                                                           "option \"nosync\""                                            },
+        {GOOD "bootstrap: {initdb: [{a: 1, b: 2}]}",                                                     "is not an option"                                             },
+        {GOOD "bootstrap: {users: {bob: secret}}",                                                       "bootstrap.users.bob: is not a valid user"                     },
+        {NAMES API RAFT "postgresql: [1]",                                                               "postgresql: a list is not valid"                              },
+        {"scope: s\nname: 'a b'\n" API RAFT POSTGRESQL,                                                  "name: \"a b\" is not a valid name"                            },
+        {"scope: s\nname: '*'\n" API RAFT POSTGRESQL,                                                    "name: \"*\" is not a valid name"                              },
+        {"scope: s\nname: $(hostname)\n" API RAFT POSTGRESQL,                                            "is not a valid name"                                          },
+        {"scope: s\nname: <node>\n" API RAFT POSTGRESQL,                                                 "is not a valid name"                                          },
         {"scope: s\nname: __patroni_strict_sync_replica_placeholder__\n" API RAFT POSTGRESQL,
-         "cannot be a name"                                                                                                                                           },
+         "is not a valid name"                                                                                                                                          },
         {NAMES RAFT POSTGRESQL "restapi: {listen: '0.0.0.0:8008', connect_address: '0.0.0.0:8008'}",
-         "restapi.connect_address: \"0.0.0.0\" is not an address for connections"                                                                                     },
+         "restapi.connect_address: \"0.0.0.0\" is not an address that can be connected to"                                                                              },
         {NAMES RAFT POSTGRESQL
-         "restapi: {listen: '10.0.0.9:5432', connect_address: '10.0.0.1:8008'}",                "port 5432 is also that of restapi.listen"                   },
+         "restapi: {listen: '10.0.0.9:5432', connect_address: '10.0.0.1:8008'}",                "port 5432 is also used by restapi.listen"                     },
         {NAMES POSTGRESQL
          "restapi: {listen: '10.0.0.1:8008', connect_address: 'h:8008'}\n"
-         "raft: {self_addr: 'a:1', bind_addr: '*:8008', password: 8c2f51d07be94a36}",           "port 8008 is also that of raft.bind_addr"                   },
+         "raft: {self_addr: 'a:1', bind_addr: '*:8008', password: 8c2f51d07be94a36}",           "port 8008 is also used by raft.bind_addr"                     },
         {NAMES POSTGRESQL "restapi: {listen: 'h:8008', connect_address: 'h:8008'}\n"
-                          "raft: {self_addr: 'h:8008', password: 8c2f51d07be94a36}",            "port 8008 is also that of raft.bind_addr"                   },
+                          "raft: {self_addr: 'h:8008', password: 8c2f51d07be94a36}",            "port 8008 is also used by raft.bind_addr"                     },
         {NAMES RAFT POSTGRESQL
-         "restapi: {listen: '0.0.0.0:5432', connect_address: '10.0.0.1:8008'}",                 "port 5432 is also that of restapi.listen"                   },
-        {GOOD "pgbouncer: {hosts: /run, databases: {my db: ''}}",
-         "PgBouncer reads only names of letters"                                                                                                                      },
-        {NAMES API RAFT "postgresql: {environment: {PATRONI_NAME: a}}",                                  "stands for a setting"                                       },
-        {NAMES API RAFT "postgresql: {environment: {A: [1]}}",                                           "is no variable"                                             },
-        {GOOD "pgbouncer: {databases_file: /a}",                                                         "needs pgbouncer.hosts"                                      },
-        {GOOD "pgbouncer: {hosts: /run, databases: {app: [1]}}",                                         "such as pool_size=50"                                       },
-        {GOOD "site: \"a\\nb\"",                                                                         "site: must be one line of 1 to 63 bytes"                    },
-        {GOOD "vip: 10.0.0.100",                                                                         "give an address and the length of its network"              },
-        {GOOD "vip: ['10.0.0.100/33']",                                                                  "give an address and the length of its network"              },
-        {GOOD "vip: [10.0.0.1/24]",                                                                      "vip[0]: belongs to a node"                                  },
-        {GOOD "vip: [10.0.0.2/24]",                                                                      "vip[0]: belongs to a node"                                  },
+         "restapi: {listen: '0.0.0.0:5432', connect_address: '10.0.0.1:8008'}",                 "port 5432 is also used by restapi.listen"                     },
+        {GOOD "pgbouncer: {hosts: /run, databases: {my db: ''}}",                                        "PgBouncer accepts only letters"                               },
+        {NAMES API RAFT "postgresql: {environment: {PATRONI_NAME: a}}",                                  "corresponds to a setting"                                     },
+        {NAMES API RAFT "postgresql: {environment: {A: [1]}}",                                           "is not a valid variable"                                      },
+        {GOOD "pgbouncer: {databases_file: /a}",                                                         "requires pgbouncer.hosts"                                     },
+        {GOOD "pgbouncer: {hosts: /run, databases: {app: [1]}}",                                         "such as pool_size=50"                                         },
+        {GOOD "site: \"a\\nb\"",                                                                         "site: must be one line of 1 to 63 bytes"                      },
+        {GOOD "vip: 10.0.0.100",                                                                         "specify an address with its prefix length"                    },
+        {GOOD "vip: ['10.0.0.100/33']",                                                                  "specify an address with its prefix length"                    },
+        {GOOD "vip: [10.0.0.1/24]",                                                                      "vip[0]: is the address of a node"                             },
+        {GOOD "vip: [10.0.0.2/24]",                                                                      "vip[0]: is the address of a node"                             },
         {GOOD "vip: ['10.0.0.100/24', 'fd00::100/64']",
-         "with vip PostgreSQL has to listen everywhere"                                                                                                               },
+         "with vip, PostgreSQL must listen on all addresses"                                                                                                            },
         {NAMES RAFT POSTGRESQL "restapi: {listen: '0.0.0.0:8008', connect_address: '8008'}",
-         "give host:port"                                                                                                                                             },
+         "specify host:port"                                                                                                                                            },
         {NAMES RAFT POSTGRESQL "restapi: {listen: 'h:1', connect_address: 'h:1', "
-                               "authentication: {username: u}}",                                "give both or none"                                          },
+                               "authentication: {username: u}}",                                "specify both or neither"                                      },
         {NAMES RAFT POSTGRESQL
-         "restapi: {listen: 'h:1', connect_address: 'h:1', verify_client: required}",           "needs restapi.certfile and restapi.cafile"                  },
+         "restapi: {listen: 'h:1', connect_address: 'h:1', verify_client: required}",           "requires restapi.certfile, and restapi.cafile"                },
         {NAMES API POSTGRESQL
-         "raft: {self_addr: 'a:1', partner_addrs: ['b:1', 'b:1'], password: 8c2f51d07be94a36}", "contains b:1 twice"                                         },
+         "raft: {self_addr: 'a:1', partner_addrs: ['b:1', 'b:1'], password: 8c2f51d07be94a36}", "contains b:1 twice"                                           },
         {NAMES API POSTGRESQL
-         "raft: {self_addr: 'a:1', partner_addrs: ['b:'], password: 8c2f51d07be94a36}",         "raft.partner_addrs[0]: \"b:\" is not right; give host:port" },
+         "raft: {self_addr: 'a:1', partner_addrs: ['b:'], password: 8c2f51d07be94a36}",         "raft.partner_addrs[0]: \"b:\" is not valid; specify host:port"},
         {NAMES API POSTGRESQL
-         "raft: {self_addr: 'a:1', partner_addrs: [[x]], password: 8c2f51d07be94a36}",          "raft.partner_addrs[0]: \"a list\" is not right"             },
+         "raft: {self_addr: 'a:1', partner_addrs: [[x]], password: 8c2f51d07be94a36}",          "raft.partner_addrs[0]: \"a list\" is not valid"               },
         {NAMES API POSTGRESQL "raft: {self_addr: 'a:1', moved_addrs: {'b:1': c}}",
-         "raft.moved_addrs.b:1: is not right; give"                                                                                                                   },
-        {NAMES API POSTGRESQL "raft: {self_addr: 'a:1'}",                                                "raft.password: missing"                                     },
+         "raft.moved_addrs.b:1: is not valid; specify"                                                                                                                  },
+        {NAMES API POSTGRESQL "raft: {self_addr: 'a:1'}",                                                "raft.password: missing"                                       },
         {NAMES API POSTGRESQL "raft: {self_addr: 'a:1', certfile: c}",
-         "needs raft.keyfile and raft.cafile"                                                                                                                         },
+         "requires raft.keyfile and raft.cafile"                                                                                                                        },
         {NAMES API POSTGRESQL "raft: {self_addr: '*:1', password: 8c2f51d07be94a36}",
-         "raft.self_addr: \"*:1\""                                                                                                                                    },
-        {NAMES API RAFT "witness: true\n" POSTGRESQL,                                                    "a witness runs no PostgreSQL"                               },
+         "raft.self_addr: \"*:1\""                                                                                                                                      },
+        {NAMES API RAFT "witness: true\n" POSTGRESQL,                                                    "a witness does not run PostgreSQL"                            },
     };
 
     (void)state;
@@ -226,13 +225,14 @@ static void test_a_member_starts_with_what_only_a_new_node_is_refused(void **sta
         const char *yaml;
         const char *error;
     } cases[] = {
-        {GOOD_WITH_PASSWORD("short"),                                     "raft.password: is too short"},
-        {GOOD_WITH_PASSWORD("change-me-change-me"),                       "raft.password: is that of"  },
-        {GOOD_WITH_PASSWORD("abababababababababab"),                      "raft.password: repeats"     },
-        {GOOD "bootstrap: {dcs: {ttl: soon}}",                            "bootstrap.dcs.ttl"          },
-        {GOOD "bootstrap: {initdb: [{pgdata: x}]}",                       "bootstrap.initdb[0]"        },
-        {GOOD "bootstrap: {users: {bob: secret}}",                        "bootstrap.users.bob"        },
-        {GOOD "bootstrap: {dcs: {slots: {a: {database: b, plugin: c}}}}", "wal_level: logical"         },
+        {GOOD_WITH_PASSWORD("short"),                                     "raft.password: is too short"                },
+        {GOOD_WITH_PASSWORD("change-me-change-me"),                       "raft.password: is the publicly known sample"},
+        {GOOD_WITH_PASSWORD("abababababababababab"),
+         "raft.password: has too few different characters"                                                             },
+        {GOOD "bootstrap: {dcs: {ttl: soon}}",                            "bootstrap.dcs.ttl"                          },
+        {GOOD "bootstrap: {initdb: [{pgdata: x}]}",                       "bootstrap.initdb[0]"                        },
+        {GOOD "bootstrap: {users: {bob: secret}}",                        "bootstrap.users.bob"                        },
+        {GOOD "bootstrap: {dcs: {slots: {a: {database: b, plugin: c}}}}", "wal_level: logical"                         },
     };
 
     (void)state;
@@ -254,7 +254,7 @@ static void test_passwords_are_never_shown(void **state)
     (void)state;
     (void)read_yaml(
         settings, NAMES API POSTGRESQL "raft: {self_addr: 'a:1', password: [hush, hush]}");
-    settings_assert_error(settings, "raft.password: a list is not right");
+    settings_assert_error(settings, "raft.password: a list is not valid");
     assert_false(settings_has_problem(settings, true, "hush"));
 }
 
@@ -283,7 +283,7 @@ static void test_an_api_on_the_loopback_gets_the_address_that_other_machines_kno
 
     (void)state;
     settings_assert_counts(settings, 0, 1);
-    settings_assert_warning(settings, "so \"10.0.0.1\" of raft.self_addr is used");
+    settings_assert_warning(settings, "so \"10.0.0.1\" from raft.self_addr is used");
     assert_string_equal(conf.restapi.connect_address.host, "10.0.0.1");
     assert_int_equal(conf.restapi.connect_address.port, 8009);
 }
@@ -295,33 +295,33 @@ static void test_what_is_unknown_is_warned_of_and_told_where_it_belongs(void **s
         const char *warning;
     } cases[] = {
         {"etcd: {hosts: 'h:2379'}",
-         "s.yaml:6: etcd: is ignored, because pgbaton uses no external store"                                           },
-        {"consul: {host: h}",                               "remove this section"                                       },
-        {"citus: {group: 0}",                               "Citus is not supported"                                    },
-        {"ttl: 30",                                         "ttl: is ignored here, because it is cluster-wide"          },
-        {"synchronous_mode: on",                            "edit-config"                                               },
-        {"restapi.listen: 'h:1'",                           "restapi.listen: is ignored, because there is"              },
-        {"colour: blue",                                    "colour: is ignored, because there is no such"              },
-        {"log: {colour: blue}",                             "log.colour: is ignored"                                    },
-        {"bootstrap: {dcs: {colour: blue}}",                "bootstrap.dcs.colour: unknown setting; it is kept"         },
-        {"bootstrap: {dcs: {postgresql: {listen: 'h:1'}}}", "it differs from node to node"                              },
+         "s.yaml:6: etcd: is ignored, because pgbaton uses no external configuration store"                            },
+        {"consul: {host: h}",                               "remove this section"                                      },
+        {"citus: {group: 0}",                               "Citus is not supported"                                   },
+        {"ttl: 30",                                         "ttl: is ignored here, because it is cluster-wide"         },
+        {"synchronous_mode: on",                            "edit-config"                                              },
+        {"restapi.listen: 'h:1'",                           "restapi.listen: is ignored, because there is"             },
+        {"colour: blue",                                    "colour: is ignored, because there is no such"             },
+        {"log: {colour: blue}",                             "log.colour: is ignored"                                   },
+        {"bootstrap: {dcs: {colour: blue}}",                "bootstrap.dcs.colour: unknown setting; it is kept"        },
+        {"bootstrap: {dcs: {postgresql: {listen: 'h:1'}}}", "it is specific to each node"                              },
         {"pg_hba: [local all all peer]",
-         "pg_hba: has no effect here; put it into the section postgresql"                                               },
+         "pg_hba: has no effect here; move it to the postgresql section"                                               },
         {"users: {a: {password: x}}",
-         "users: has no effect here; put it into the section bootstrap"                                                 },
-        {"dcs: {ttl: 3}",                                   "dcs: has no effect here; put it into the section bootstrap"},
-        {"bootstrap: {use_pg_rewind: on}",                  "put it into the section postgresql"                        },
-        {"bootstrap: {dcs: {parameters: {work_mem: 4MB}}}", "put it into the section postgresql"                        },
-        {"bootstrap: {dcs: {watchdog: {mode: required}}}",  "put it at the top level"                                   },
-        {"bootstrap: {dcs: {postgresql: {ttl: 5}}}",        "put it one level higher"                                   },
-        {"log: {tags: {nofailover: true}}",                 "put it at the top level"                                   },
-        {"thread_pool_size: 9",                             "thread_pool_size: has no effect here"                      },
+         "users: has no effect here; move it to the bootstrap section"                                                 },
+        {"dcs: {ttl: 3}",                                   "dcs: has no effect here; move it to the bootstrap section"},
+        {"bootstrap: {use_pg_rewind: on}",                  "move it to the postgresql section"                        },
+        {"bootstrap: {dcs: {parameters: {work_mem: 4MB}}}", "move it to the postgresql section"                        },
+        {"bootstrap: {dcs: {watchdog: {mode: required}}}",  "move it to the top level"                                 },
+        {"bootstrap: {dcs: {postgresql: {ttl: 5}}}",        "move it up one level"                                     },
+        {"log: {tags: {nofailover: true}}",                 "move it to the top level"                                 },
+        {"thread_pool_size: 9",                             "thread_pool_size: has no effect here"                     },
         {"tags: {nofailover: true, failover_priority: 5}",
-         "tags.nofailover: contradicts tags.failover_priority and wins"                                                 },
+         "tags.nofailover: contradicts tags.failover_priority and overrides it"                                        },
         {"tags: {nosync: true, sync_priority: 5}",
-         "tags.nosync: contradicts tags.sync_priority and wins"                                                         },
+         "tags.nosync: contradicts tags.sync_priority and overrides it"                                                },
         {"tags: {nosync: false, sync_priority: 0}",
-         "tags.nosync: contradicts tags.sync_priority and wins"                                                         },
+         "tags.nosync: contradicts tags.sync_priority and overrides it"                                                },
     };
 
     (void)state;
@@ -342,15 +342,15 @@ static void test_names_that_were_mistyped_are_told_with_the_right_ones(void **st
         const char *yaml;
         const char *hint;
     } cases[] = {
-        {"Tag: {nofailover: true}",                                      "do you mean \"tags\"?"                   },
-        {"ctl: {username: admin}",                                       "do you mean \"authentication.username\"?"},
-        {"log: {levl: INFO}",                                            "do you mean \"level\"?"                  },
-        {"bootstrap: {dcs: {synchronus_mode: on}}",                      "do you mean \"synchronous_mode\"?"       },
+        {"Tag: {nofailover: true}",                                      "did you mean \"tags\"?"                   },
+        {"ctl: {username: admin}",                                       "did you mean \"authentication.username\"?"},
+        {"log: {levl: INFO}",                                            "did you mean \"level\"?"                  },
+        {"bootstrap: {dcs: {synchronus_mode: on}}",                      "did you mean \"synchronous_mode\"?"       },
         {"bootstrap: {dcs: {postgresql: {paramters: {work_mem: 4MB}}}}",
-         "do you mean \"parameters\"?"                                                                             },
-        {"log.level: INFO",                                              "write a section for each part"           },
-        {"tags: {no_failover: true}",                                    "do you mean \"nofailover\"?"             },
-        {"max_connections: 200",                                         "belong into postgresql.parameter"        },
+         "did you mean \"parameters\"?"                                                                             },
+        {"log.level: INFO",                                              "use nested sections instead of dots"      },
+        {"tags: {no_failover: true}",                                    "did you mean \"nofailover\"?"             },
+        {"max_connections: 200",                                         "belong in postgresql.parameter"           },
     };
 
     (void)state;
@@ -391,27 +391,29 @@ static void test_what_would_be_deadly_later_is_refused_wherever_it_is_given(void
         const char *error; /* NULL: it is taken. */
     } cases[] = {
         {"parameters: {app.tenant-id: 7}",
-         "parameters.app.tenant-id: is not the name of a parameter"                                                           },
-        {"parameters: {'work mem': 4MB}",                                     "is not the name of a parameter"                },
-        {"parameters: {'1st.x': 1}",                                          "is not the name of a parameter"                },
-        {"parameters: {'a..b': 1}",                                           "is not the name of a parameter"                },
-        {"parameters: {'x = 1 # ': 1}",                                       "is not the name of a parameter"                },
-        {"parameters_replica: {app.a-b: 1}",                                  "parameters_replica.app.a-b: is not the name"   },
-        {"recovery_conf: {restore-command: cp}",                              "recovery_conf.restore-command: is not the name"},
-        {"parameters: {app.tenant_id: 7, Work_Mem: 4MB}",                     NULL                                            },
-        {"parameters: {synchronous_standby_names: '*'}",                      NULL                                            },
-        {"parameters: {Synchronous_Standby_Names: 'ANY 1 (n2)'}",             NULL                                            },
-        {"parameters_primary: {synchronous_standby_names: n2}",               NULL                                            },
-        {"parameters: {promote_trigger_file: /tmp/x}",                        "would make a second primary"                   },
-        {"recovery_conf: {trigger_file: /tmp/x}",                             "would make a second primary"                   },
-        {"parameters: {db_user_namespace: 'on'}",                             "could not log in any more"                     },
-        {"parameters: {db_user_namespace: off}",                              NULL                                            },
-        {"parameters: {promote_trigger_file: ''}",                            NULL                                            },
-        {"parameters: {synchronous_standby_names: ''}",                       NULL                                            },
-        {"parameters: {default_transaction_isolation: serializable}",         NULL                                            },
-        {"parameters_replica: {default_transaction_isolation: SERIALIZABLE}", NULL                                            },
-        {"parameters_primary: {default_transaction_isolation: serializable}", NULL                                            },
-        {"parameters: {default_transaction_isolation: repeatable read}",      NULL                                            },
+         "parameters.app.tenant-id: is not a valid parameter name"                                           },
+        {"parameters: {'work mem': 4MB}",                                     "is not a valid parameter name"},
+        {"parameters: {'1st.x': 1}",                                          "is not a valid parameter name"},
+        {"parameters: {'a..b': 1}",                                           "is not a valid parameter name"},
+        {"parameters: {'x = 1 # ': 1}",                                       "is not a valid parameter name"},
+        {"parameters_replica: {app.a-b: 1}",
+         "parameters_replica.app.a-b: is not a valid parameter name"                                         },
+        {"recovery_conf: {restore-command: cp}",
+         "recovery_conf.restore-command: is not a valid parameter name"                                      },
+        {"parameters: {app.tenant_id: 7, Work_Mem: 4MB}",                     NULL                           },
+        {"parameters: {synchronous_standby_names: '*'}",                      NULL                           },
+        {"parameters: {Synchronous_Standby_Names: 'ANY 1 (n2)'}",             NULL                           },
+        {"parameters_primary: {synchronous_standby_names: n2}",               NULL                           },
+        {"parameters: {promote_trigger_file: /tmp/x}",                        "would create a second primary"},
+        {"recovery_conf: {trigger_file: /tmp/x}",                             "would create a second primary"},
+        {"parameters: {db_user_namespace: 'on'}",                             "could no longer log in"       },
+        {"parameters: {db_user_namespace: off}",                              NULL                           },
+        {"parameters: {promote_trigger_file: ''}",                            NULL                           },
+        {"parameters: {synchronous_standby_names: ''}",                       NULL                           },
+        {"parameters: {default_transaction_isolation: serializable}",         NULL                           },
+        {"parameters_replica: {default_transaction_isolation: SERIALIZABLE}", NULL                           },
+        {"parameters_primary: {default_transaction_isolation: serializable}", NULL                           },
+        {"parameters: {default_transaction_isolation: repeatable read}",      NULL                           },
     };
 
     (void)state;
@@ -454,13 +456,13 @@ static void test_a_variable_that_nobody_has_filled_in_is_no_value(void **state)
         const char *warning;
     } cases[] = {
         {"log: {dir: '${LOG_DIR}/pgbaton'}",
-         "log.dir: \"${LOG_DIR}/pgbaton\" is a variable that nobody",         NULL},
+         "log.dir: \"${LOG_DIR}/pgbaton\" is an unexpanded variable; replace it", NULL},
         {"ctl: {cacert: '{{ tls_dir }}/ca.crt'}",
-         "ctl.cacert: \"{{ tls_dir }}/ca.crt\" is a variable",                NULL},
+         "ctl.cacert: \"{{ tls_dir }}/ca.crt\" is an unexpanded variable",        NULL},
         {"ctl: {authentication: {username: u, password: '${SECRET}'}}", NULL,
-         "ctl.authentication.password: looks like a variable"                     },
-        {"bootstrap: {post_init: '/first.sh ${HOME}'}",                 NULL, NULL},
-        {"log: {dir: '/var/log/a$b'}",                                  NULL, NULL},
+         "ctl.authentication.password: looks like an unexpanded variable"             },
+        {"bootstrap: {post_init: '/first.sh ${HOME}'}",                 NULL,     NULL},
+        {"log: {dir: '/var/log/a$b'}",                                  NULL,     NULL},
     };
 
     (void)state;
@@ -489,25 +491,26 @@ static void test_parameters_of_a_node_that_do_not_count_are_named(void **state)
         const char *warning;
     } cases[] = {
         {"",                                                                            "max_connections: 300",
-         "parameters.max_connections: has no effect here, because it is the same on all nodes"                                                            },
-        {"postgresql: {parameters: {max_connections: 200}}",                            "max_connections: 300",             "edit-config"                 },
-        {"postgresql: {parameters: {max_connections: 300}}",                            "max_connections: 300",             NULL                          },
-        {"",                                                                            "wal_keep_segments: 100",           "edit-config"                 },
-        {"",                                                                            "max_connections: 100",             NULL                          },
-        {"",                                                                            "wal_level: hot_standby",           NULL                          },
-        {"",                                                                            "hot_standby: 'on'",                NULL                          },
-        {"",                                                                            "work_mem: 64MB",                   NULL                          },
+         "parameters.max_connections: has no effect here, because it must be the same on all "
+         "nodes"                                                                                                                                             },
+        {"postgresql: {parameters: {max_connections: 200}}",                            "max_connections: 300",             "edit-config"                    },
+        {"postgresql: {parameters: {max_connections: 300}}",                            "max_connections: 300",             NULL                             },
+        {"",                                                                            "wal_keep_segments: 100",           "edit-config"                    },
+        {"",                                                                            "max_connections: 100",             NULL                             },
+        {"",                                                                            "wal_level: hot_standby",           NULL                             },
+        {"",                                                                            "hot_standby: 'on'",                NULL                             },
+        {"",                                                                            "work_mem: 64MB",                   NULL                             },
         {"",                                                                            "listen_addresses: '*'",
-         "parameters.listen_addresses: has no effect, because the daemon sets it"                                                                         },
+         "parameters.listen_addresses: has no effect, because the daemon sets it"                                                                            },
         {"synchronous_mode: quorum",                                                    "synchronous_standby_names: n2",
-         "synchronous_standby_names: has no effect, because synchronous_mode names"                                                                       },
-        {"synchronous_mode: true",                                                      "synchronous_commit: local",        "in spite of synchronous_mode"},
+         "synchronous_standby_names: has no effect, because synchronous_mode chooses"                                                                        },
+        {"synchronous_mode: true",                                                      "synchronous_commit: local",        "despite synchronous_mode"       },
         {"synchronous_mode: true, postgresql: {parameters: {synchronous_commit: off}}", "",
-         "in spite of"                                                                                                                                    },
-        {"synchronous_mode: true",                                                      "fsync: 'off'",                     "in spite of synchronous_mode"},
-        {"synchronous_mode: true",                                                      "synchronous_commit: remote_apply", NULL                          },
-        {"",                                                                            "synchronous_commit: local",        NULL                          },
-        {"",                                                                            "synchronous_mode: true",           "put it beside ttl"           },
+         "despite"                                                                                                                                           },
+        {"synchronous_mode: true",                                                      "fsync: 'off'",                     "despite synchronous_mode"       },
+        {"synchronous_mode: true",                                                      "synchronous_commit: remote_apply", NULL                             },
+        {"",                                                                            "synchronous_commit: local",        NULL                             },
+        {"",                                                                            "synchronous_mode: true",           "set it at the same level as ttl"},
     };
 
     (void)state;
@@ -584,18 +587,19 @@ static void test_access_lines_that_let_no_replica_in_are_named(void **state)
         const char *postgresql;
         const char *warning; /* NULL: none. */
     } cases[] = {
-        {"",                                                          "",                                 "pg_hba: missing, so a new cluster lets no"},
+        {"",                                                          "",                                 "pg_hba: missing, so a new cluster allows no"},
         {"pg_hba: [host all all all md5]",                            "",
-         "bootstrap.pg_hba: lets no replica in from 10.0.0.2; add"                                                                                   },
-        {HBA,                                                         "",                                 NULL                                       },
-        {"pg_hba: [host replication rep 10.0.0.2/32 md5]",            "",                                 NULL                                       },
-        {"dcs: {postgresql: {" HBA "}}",                              "",                                 NULL                                       },
+         "bootstrap.pg_hba: allows no replication connections from 10.0.0.2; add"                                                                      },
+        {HBA,                                                         "",                                 NULL                                         },
+        {"pg_hba: [host replication rep 10.0.0.2/32 md5]",            "",                                 NULL                                         },
+        {"dcs: {postgresql: {" HBA "}}",                              "",                                 NULL                                         },
         {"dcs: {postgresql: {pg_hba: [host all all all md5]}}, " HBA, "",
-         "bootstrap.dcs.postgresql.pg_hba: lets no"                                                                                                  },
-        {"method: mine, mine: {command: x}",                          "",                                 NULL                                       },
-        {HBA,                                                         ", pg_hba: [host all all all md5]", " postgresql.pg_hba: lets no replica in"   },
-        {"",                                                          ", " HBA,                           NULL                                       },
-        {"",                                                          ", parameters: {hba_file: /x}",     NULL                                       },
+         "bootstrap.dcs.postgresql.pg_hba: allows no"                                                                                                  },
+        {"method: mine, mine: {command: x}",                          "",                                 NULL                                         },
+        {HBA,                                                         ", pg_hba: [host all all all md5]",
+         " postgresql.pg_hba: allows no replication connections"                                                                                       },
+        {"",                                                          ", " HBA,                           NULL                                         },
+        {"",                                                          ", parameters: {hba_file: /x}",     NULL                                         },
     };
 
     (void)state;
@@ -661,18 +665,19 @@ static void test_roles_that_could_not_be_made_are_refused(void **state)
         const char *users;
         const char *error; /* NULL: it is good. */
     } cases[] = {
-        {"{app: {options: [login]}}",                                                NULL                                          },
-        {"{app: {options: [nologin]}}",                                              NULL                                          },
-        {"{app: {options: [in role staff, createdb]}, staff: {options: [nologin]}}", NULL                                          },
-        {"{app: {options: ['admin staff, OTHER']}, staff: {}, other: {}}",           NULL                                          },
-        {"{postgres: {options: [login, createrole]}}",                               NULL                                          },
-        {"{app: {options: [in role staff]}}",                                        "a new cluster has no role \"staff\""         },
-        {"{app: {options: [role app]}}",                                             "member of itself"                            },
-        {"{app: {options: [login, nologin]}}",                                       "only one such option, and there is \"login\""},
-        {"{app: {options: [createdb, CREATEDB]}}",                                   "only one such option"                        },
-        {"{postgres: {options: [nosuperuser]}}",                                     "would lock out the daemon"                   },
-        {"{postgres: {options: [connection limit 1]}}",                              "would lock out the daemon"                   },
-        {"{postgres: {options: [nologin]}}",                                         "would lock out the daemon"                   },
+        {"{app: {options: [login]}}",                                                NULL                                 },
+        {"{app: {options: [nologin]}}",                                              NULL                                 },
+        {"{app: {options: [in role staff, createdb]}, staff: {options: [nologin]}}", NULL                                 },
+        {"{app: {options: ['admin staff, OTHER']}, staff: {}, other: {}}",           NULL                                 },
+        {"{postgres: {options: [login, createrole]}}",                               NULL                                 },
+        {"{app: {options: [in role staff]}}",                                        "a new cluster has no role \"staff\""},
+        {"{app: {options: [role app]}}",                                             "member of itself"                   },
+        {"{app: {options: [login, nologin]}}",
+         "conflicts with \"login\"; PostgreSQL accepts only one such option"                                              },
+        {"{app: {options: [createdb, CREATEDB]}}",                                   "only one such option"               },
+        {"{postgres: {options: [nosuperuser]}}",                                     "would lock out the daemon"          },
+        {"{postgres: {options: [connection limit 1]}}",                              "would lock out the daemon"          },
+        {"{postgres: {options: [nologin]}}",                                         "would lock out the daemon"          },
     };
 
     (void)state;
@@ -697,23 +702,24 @@ static void test_ignored_settings_are_warned_of_only_if_they_ask_for_something(v
         const char *yaml;
         const char *warning; /* NULL: there is none. */
     } cases[] = {
-        {"namespace: /service",                                                    NULL                                                       },
-        {"namespace: /db/",                                                        "namespace: has no effect here. There is no external store"},
-        {"thread_pool_size: 5",                                                    NULL                                                       },
-        {"bootstrap: {dcs: {loop_wait: 10, retry_timeout: 10}}",                   NULL                                                       },
-        {"bootstrap: {dcs: {ttl: 9}}",                                             NULL                                                       },
-        {"bootstrap: {dcs: {ttl: 30}}",                                            NULL                                                       },
-        {"bootstrap: {dcs: {loop_wait: 5}}",                                       "loop_wait: has no effect here. The daemon looks"          },
-        {"bootstrap: {dcs: {loop_wait: soon}}",                                    "loop_wait: has no effect here"                            },
-        {"bootstrap: {dcs: {retry_timeout: 3}}",                                   NULL                                                       },
-        {"bootstrap: {dcs: {synchronous_mode: on, synchronous_mode_strict: yes}}", NULL                                                       },
+        {"namespace: /service",                                                    NULL                                              },
+        {"namespace: /db/",
+         "namespace: has no effect here. There is no external configuration store"                                                   },
+        {"thread_pool_size: 5",                                                    NULL                                              },
+        {"bootstrap: {dcs: {loop_wait: 10, retry_timeout: 10}}",                   NULL                                              },
+        {"bootstrap: {dcs: {ttl: 9}}",                                             NULL                                              },
+        {"bootstrap: {dcs: {ttl: 30}}",                                            NULL                                              },
+        {"bootstrap: {dcs: {loop_wait: 5}}",                                       "loop_wait: has no effect here. The daemon checks"},
+        {"bootstrap: {dcs: {loop_wait: soon}}",                                    "loop_wait: has no effect here"                   },
+        {"bootstrap: {dcs: {retry_timeout: 3}}",                                   NULL                                              },
+        {"bootstrap: {dcs: {synchronous_mode: on, synchronous_mode_strict: yes}}", NULL                                              },
         {"bootstrap: {dcs: {synchronous_mode_strict: yes}}",
-         "has no effect without synchronous_mode"                                                                                             },
-        {"bootstrap: {dcs: {synchronous_mode: false}}",                            NULL                                                       },
-        {"bootstrap: {dcs: {check_timeline: true}}",                               "check_timeline: has no effect here"                       },
-        {"bootstrap: {dcs: {postgresql: {pg_ctl_timeout: 60}}}",                   NULL                                                       },
-        {"bootstrap: {dcs: {postgresql: {pg_ctl_timeout: 90}}}",                   "pg_ctl_timeout: has no effect"                            },
-        {"log: {loggers: {urllib3: INFO}}",                                        "log.loggers: has no effect here"                          },
+         "has no effect without synchronous_mode"                                                                                    },
+        {"bootstrap: {dcs: {synchronous_mode: false}}",                            NULL                                              },
+        {"bootstrap: {dcs: {check_timeline: true}}",                               "check_timeline: has no effect here"              },
+        {"bootstrap: {dcs: {postgresql: {pg_ctl_timeout: 60}}}",                   NULL                                              },
+        {"bootstrap: {dcs: {postgresql: {pg_ctl_timeout: 90}}}",                   "pg_ctl_timeout: has no effect"                   },
+        {"log: {loggers: {urllib3: INFO}}",                                        "log.loggers: has no effect here"                 },
     };
 
     (void)state;
@@ -907,7 +913,7 @@ static void test_a_login_in_one_text_counts(void **state)
         const struct conf conf = read_as(settings, cases[i].yaml, CONF_CHECK_CTL);
 
         if (cases[i].username == NULL) {
-            settings_assert_error(settings, "restapi.auth: should be a name, a colon");
+            settings_assert_error(settings, "restapi.auth: must have the form username:password");
             continue;
         }
         settings_assert_counts(settings, 0, 0);
@@ -1083,7 +1089,7 @@ static void test_a_server_that_only_this_machine_reaches_is_refused(void **state
         (void)read_yaml(settings, yaml);
         settings_assert_counts(settings, cases[i].is_refused, 0);
         if (cases[i].is_refused) {
-            settings_assert_error(settings, "takes no connections at 10.0.0.1");
+            settings_assert_error(settings, "does not accept connections to 10.0.0.1");
         }
     }
 }

@@ -49,32 +49,32 @@ static void test_a_wrong_value_is_an_error_and_its_default(void **state)
         const char *yaml;
         const char *error;
     } cases[] = {
-        {"ttl: 0.1",                                         "ttl: \"0.1\" is not right; give seconds (or 500ms, 5min), 1.."},
-        {"ttl: 0.999",                                       "ttl: \"0.999\""                                               },
-        {"ttl: ten",                                         "ttl: \"ten\""                                                 },
-        {"ttl: [2]",                                         "ttl: a list is not right"                                     },
-        {"ttl: -5",                                          "ttl: \"-5\""                                                  },
-        {"ttl: 86401",                                       "ttl: \"86401\""                                               },
-        {"synchronous_mode: some",                           "give one of off|on|quorum"                                    },
-        {"failsafe_mode: 2",                                 "failsafe_mode: \"2\""                                         },
-        {"maximum_lag_on_failover: -1",                      "maximum_lag_on_failover: \"-1\""                              },
-        {"slots: [a]",                                       "slots: a list is not right; give a map"                       },
-        {"slots: {Bad-Name: {}}",                            "slots.Bad-Name: \"Bad-Name\" cannot be a slot"                },
-        {"slots: {s: text}",                                 "slots.s: text is not right; give a map"                       },
-        {"slots: {s: {type: odd}}",                          "slots.s.type: \"odd\" is not right"                           },
-        {"slots: {s: {type: logical}}",                      "needs database and plugin"                                    },
-        {"slots: {s: {cluster_type: x}}",                    "give primary or standby"                                      },
-        {"ignore_slots: {a: b}",                             "ignore_slots: a map is not right; give a list"                },
-        {"ignore_slots: [a]",                                "ignore_slots[0]: text is not right"                           },
-        {"{pause: true, standby_cluster: {host: a}}",        "pause: a standby cluster cannot be paused"                    },
-        {"standby_cluster: text",                            "standby_cluster: text is not right; give a map"               },
-        {"postgresql: {use_pg_rewind: x}",                   "postgresql.use_pg_rewind: \"x\""                              },
-        {"postgresql: {parameters: {wal_level: high}}",      "give replica or logical"                                      },
-        {"postgresql: {parameters: {wal_keep_size: few}}",   "at least 16MB"                                                },
+        {"ttl: 0.1",                                         "ttl: \"0.1\" is not valid; specify seconds (or 500ms, 5min), 1.."},
+        {"ttl: 0.999",                                       "ttl: \"0.999\""                                                  },
+        {"ttl: ten",                                         "ttl: \"ten\""                                                    },
+        {"ttl: [2]",                                         "ttl: a list is not valid"                                        },
+        {"ttl: -5",                                          "ttl: \"-5\""                                                     },
+        {"ttl: 86401",                                       "ttl: \"86401\""                                                  },
+        {"synchronous_mode: some",                           "specify one of off|on|quorum"                                    },
+        {"failsafe_mode: 2",                                 "failsafe_mode: \"2\""                                            },
+        {"maximum_lag_on_failover: -1",                      "maximum_lag_on_failover: \"-1\""                                 },
+        {"slots: [a]",                                       "slots: a list is not valid; specify a map"                       },
+        {"slots: {Bad-Name: {}}",                            "slots.Bad-Name: \"Bad-Name\" is not a valid slot name"           },
+        {"slots: {s: text}",                                 "slots.s: text is not valid; specify a map"                       },
+        {"slots: {s: {type: odd}}",                          "slots.s.type: \"odd\" is not valid"                              },
+        {"slots: {s: {type: logical}}",                      "requires database and plugin"                                    },
+        {"slots: {s: {cluster_type: x}}",                    "specify primary or standby"                                      },
+        {"ignore_slots: {a: b}",                             "ignore_slots: a map is not valid; specify a list"                },
+        {"ignore_slots: [a]",                                "ignore_slots[0]: text is not valid"                              },
+        {"{pause: true, standby_cluster: {host: a}}",        "pause: a standby cluster cannot be paused"                       },
+        {"standby_cluster: text",                            "standby_cluster: text is not valid; specify a map"               },
+        {"postgresql: {use_pg_rewind: x}",                   "postgresql.use_pg_rewind: \"x\""                                 },
+        {"postgresql: {parameters: {wal_level: high}}",      "specify replica or logical"                                      },
+        {"postgresql: {parameters: {wal_keep_size: few}}",   "at least 16MB"                                                   },
         {"postgresql: {parameters: {work_mem: [1]}}",
-         "work_mem: a list is not right; give one text, with commas"                                                        },
-        {"postgresql: {parameters: {wal_log_hints: maybe}}", "give true or false"                                           },
-        {"[a]",                                              "a list is not right; give a map"                              },
+         "work_mem: a list is not valid; specify a single string, with commas"                                                 },
+        {"postgresql: {parameters: {wal_log_hints: maybe}}", "specify true or false"                                           },
+        {"[a]",                                              "a list is not valid; specify a map"                              },
     };
 
     (void)state;
@@ -160,8 +160,7 @@ static void test_validate_is_false_only_for_errors(void **state)
 
     (void)state;
     assert_true(conf_dynamic_validate(&settings->tree, good, good, &settings->problems));
-    settings_assert_warning(
-        settings, "unheard_of: unknown setting; it is kept, but it has no effect");
+    settings_assert_warning(settings, "unheard_of: unknown setting; it is kept, but has no effect");
     assert_false(conf_dynamic_validate(&settings->tree, bad, NULL, &settings->problems));
     /* Errors from before do not count against what is looked at now. */
     assert_true(conf_dynamic_validate(&settings->tree, good, good, &settings->problems));
@@ -173,27 +172,28 @@ static void test_a_change_may_bring_no_setting_that_is_unknown(void **state)
         const char *yaml;
         const char *error; /* NULL: it is accepted. */
     } cases[] = {
-        {"loop_wiat: 5",                                "loop_wiat: there is no such setting"           },
-        {"max_connections: 200",                        "belong into postgresql.parameters"             },
-        {"postgresql: {paramters: {a: 1}}",             "postgresql.paramters: there is no such setting"},
-        {"postgresql: {work_mem: 64MB}",                "postgresql.work_mem: there is no such setting" },
-        {"postgresql: {listen: 'h:1'}",                 "it differs from node to node"                  },
-        {"postgresql: {ttl: 5}",                        "postgresql.ttl: has no effect here; put it one"},
-        {"use_pg_rewind: on",                           "put it into the section postgresql"            },
-        {"pg_hba: [local all all peer]",                "put it into the section postgresql"            },
-        {"tags: {nofailover: true}",                    "tags: has no effect here; put it at the top"   },
-        {"bootstrap: {dcs: {ttl: 5}}",                  "give its settings without it"                  },
+        {"loop_wiat: 5",                                "loop_wiat: there is no such setting"               },
+        {"max_connections: 200",                        "belong in postgresql.parameters"                   },
+        {"postgresql: {paramters: {a: 1}}",             "postgresql.paramters: there is no such setting"    },
+        {"postgresql: {work_mem: 64MB}",                "postgresql.work_mem: there is no such setting"     },
+        {"postgresql: {listen: 'h:1'}",                 "it is specific to each node"                       },
+        {"postgresql: {ttl: 5}",                        "postgresql.ttl: has no effect here; move it up one"},
+        {"use_pg_rewind: on",                           "move it to the postgresql section"                 },
+        {"pg_hba: [local all all peer]",                "move it to the postgresql section"                 },
+        {"tags: {nofailover: true}",                    "tags: has no effect here; move it to the top"      },
+        {"bootstrap: {dcs: {ttl: 5}}",                  "specify its settings without this prefix"          },
         {"standby_cluster: {host: 'a,10.1.0.1:5432'}",
-         "has a port; give it in standby_cluster.port"                                                  },
-        {"standby_cluster: {port: 5433}",               "a port alone names nothing to follow"          },
-        {"standby_cluster: {host: 'a, b'}",             "leave out the blank"                           },
-        {"standby_cluster: {host: '10.1.0.1,fe80::1'}", NULL                                            },
-        {"postgresql: {parameters: {a: [b, c]}}",       "give one text, with commas between its items"  },
-        {"odd: 2",                                      NULL                                            }, /* It was there. */
-        {"postgresql: {odder: 2}",                      NULL                                            },
-        {"of_a_friend: {x: 1}",                         NULL                                            },
-        {"postgresql: {wal_g: {command: 'x'}}",         NULL                                            },
-        {"check_timeline: true",                        NULL                                            },
+         "includes a port; specify the port in standby_cluster.port"                                        },
+        {"standby_cluster: {port: 5433}",               "a port alone does not identify a source"           },
+        {"standby_cluster: {host: 'a, b'}",             "remove the space"                                  },
+        {"standby_cluster: {host: '10.1.0.1,fe80::1'}", NULL                                                },
+        {"postgresql: {parameters: {a: [b, c]}}",
+         "specify a single string, with commas between its items"                                           },
+        {"odd: 2",                                      NULL                                                }, /* It was there. */
+        {"postgresql: {odder: 2}",                      NULL                                                },
+        {"of_a_friend: {x: 1}",                         NULL                                                },
+        {"postgresql: {wal_g: {command: 'x'}}",         NULL                                                },
+        {"check_timeline: true",                        NULL                                                },
     };
 
     (void)state;
@@ -223,14 +223,14 @@ static void test_a_change_may_set_nothing_in_vain(void **state)
         {"parameters: {listen_addresses: '*'}",               "change postgresql.listen in the settings file"  },
         {"parameters: {data_directory: /pg}",                 "change postgresql.data_dir in the settings file"},
         {"parameters: {hot_standby: 'off'}",                  "it is always on"                                },
-        {"parameters: {cluster_name: x}",                     "it is the scope"                                },
+        {"parameters: {cluster_name: x}",                     "it is always the value of scope"                },
         {"parameters: {restart_after_crash: 'on'}",           "the cluster decides"                            },
         {"parameters: {primary_conninfo: 'host=x'}",          "authentication.replication"                     },
         {"parameters: {recovery_target_time: '2030-01-01'}",
          "recovery_conf of its bootstrap.method"                                                               },
         {"recovery_conf: {recovery_target: immediate}",       "recovery_conf of its bootstrap.method"          },
         {"parameters_primary: {port: 5433}",                  "change postgresql.listen in the settings file"  },
-        {"parameters_replica: {max_connections: 50}",         "put it into postgresql.parameters"              },
+        {"parameters_replica: {max_connections: 50}",         "move it to postgresql.parameters"               },
         {"parameters: {port: 5434}",                          "change postgresql.listen in the settings file"  },
         {"parameters: {port: 5432}",                          NULL                                             }, /* It was there. */
         {"parameters: {hot_standby: 'on', work_mem: 8MB}",    NULL                                             },
@@ -391,7 +391,7 @@ static void test_more_slots_than_there_is_room_for_are_refused(void **state)
         (void)snprintf(yaml + length, sizeof yaml - length, "  s%d: {}\n", i);
     }
     dynamic = read_yaml(settings, yaml);
-    settings_assert_error(settings, "slots.s256: \"s256\" is one slot too many");
+    settings_assert_error(settings, "slots.s256: too many slots at \"s256\"");
     assert_int_equal(dynamic.permanent.count, CONF_SLOTS_MAX);
 }
 

@@ -132,7 +132,7 @@ static void test_controlled_parameters_come_from_the_cluster_only(void **state)
     assert_param(world, "max_wal_senders", "10");
     assert_param(world, "wal_keep_size", "128MB");
     settings_assert_warning(
-        world->settings, "max_wal_senders: is left out, because it is the same for all roles");
+        world->settings, "max_wal_senders: is ignored, because it must be the same for all roles");
     settings_assert_counts(world->settings, 0, 1);
 }
 
@@ -222,7 +222,7 @@ static void test_what_the_daemon_owns_is_left_out_with_a_warning(void **state)
         char warning[128];
 
         (void)snprintf(
-            warning, sizeof warning, "postgresql.parameters.%s: is left out, because the daemon",
+            warning, sizeof warning, "postgresql.parameters.%s: is ignored, because the daemon",
             names[i]);
         settings_assert_warning(world->settings, warning);
     }
@@ -280,7 +280,8 @@ static void test_what_would_keep_postgresql_down_is_left_out_too(void **state)
     compute(world);
     assert_param(world, "app.tenant-id", NULL);
     assert_param(world, "default_transaction_isolation", "repeatable read");
-    settings_assert_warning(world->settings, "app.tenant-id: is left out: it is not the name");
+    settings_assert_warning(
+        world->settings, "app.tenant-id: is ignored: it is not a valid parameter name");
 }
 
 static bool knows_only_jit(const void *owner, const char *name)
@@ -300,7 +301,7 @@ static void test_parameters_the_server_does_not_know_are_left_out(void **state)
     assert_param(world, "mod.x", "2");
     assert_param(world, "gone_in_15", NULL);
     settings_assert_warning(
-        world->settings, "gone_in_15: is left out, because PostgreSQL refuses it");
+        world->settings, "gone_in_15: is ignored, because PostgreSQL rejects it");
 }
 
 static void test_recovery_settings_move_to_where_they_belong(void **state)
@@ -395,7 +396,7 @@ static void test_more_parameters_than_there_is_room_for_are_an_error(void **stat
     world->postgresql.parameters = parameters;
     compute(world);
     assert_int_equal(world->got.count, PGPARAMS_MAX);
-    settings_assert_error(world->settings, "is left out");
+    settings_assert_error(world->settings, "is ignored");
 }
 
 int main(void)

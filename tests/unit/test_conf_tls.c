@@ -116,7 +116,7 @@ static void test_wrong_settings_are_named(void **state)
 {
     (void)state;
     settings_assert_error(
-        read_node("tls: {authority_secret: s}", CONF_CHECK_START), "needs a raft.data_dir");
+        read_node("tls: {authority_secret: s}", CONF_CHECK_START), "requires a raft.data_dir");
     settings_assert_counts(
         read_node(
             "raft: {data_dir: /s}\ntls: {authority_secret: s, names: "

@@ -51,8 +51,8 @@ static void test_each_cause_is_named(void **state)
         {1U << SIZE_TEMPORARY,              "temporary files are growing"                          },
         {1U << SIZE_LOGS,                   "PostgreSQL's log files are growing"                   },
         {1U << SIZE_WAL,                    "WAL is growing"                                       },
-        {1U << SIZE_WAL | 1U << SIZE_QUEUE, "WAL is waiting for the archive"                       },
-        {1U << SIZE_WAL | 1U << SIZE_SLOT,  "a replication slot is keeping WAL"                    },
+        {1U << SIZE_WAL | 1U << SIZE_QUEUE, "WAL is waiting to be archived"                        },
+        {1U << SIZE_WAL | 1U << SIZE_SLOT,  "a replication slot is retaining WAL"                  },
         {0,                                 "files outside the database, such as logs, are growing"},
     };
 
@@ -62,7 +62,7 @@ static void test_each_cause_is_named(void **state)
         (void)set_up(state);
         text_print(
             expected, sizeof expected,
-            "at the current rate it is full in about 19 minutes, because %s", cases[i].cause);
+            "at the current rate it will be full in about 19 minutes, because %s", cases[i].cause);
         assert_string_equal(grow(cases[i].kinds, 50 * MB, 3), expected);
     }
 }
@@ -72,7 +72,7 @@ static void test_slow_growth_is_seen_over_an_hour(void **state)
     (void)state;
     assert_string_equal(
         grow(1U << SIZE_TABLES, MB / 50, 1000),
-        "at the current rate it is full in about 34 days, because tables are growing");
+        "at the current rate it will be full in about 34 days, because tables are growing");
 }
 
 static void test_a_runaway_statement_is_not_averaged_away(void **state)
@@ -90,7 +90,7 @@ static void test_a_disk_that_has_stopped_filling_gets_no_forecast(void **state)
     for (uint32_t i = 0; i < 50; i++) {
         assert_string_equal(grow(0, 0, 1), "it has stopped filling for now, but tables have grown");
     }
-    assert_non_null(strstr(grow(1U << SIZE_TABLES, 10 * MB, 1), "it is full in"));
+    assert_non_null(strstr(grow(1U << SIZE_TABLES, 10 * MB, 1), "it will be full in"));
 }
 
 static void test_growth_in_steps_keeps_its_forecast(void **state)
@@ -99,7 +99,7 @@ static void test_growth_in_steps_keeps_its_forecast(void **state)
     (void)grow(0, 0, 1);
     for (uint32_t i = 0; i < 10; i++) {
         (void)grow(1U << SIZE_WAL, 16 * MB, 1);
-        assert_non_null(strstr(grow(0, 0, 60), "it is full in"));
+        assert_non_null(strstr(grow(0, 0, 60), "it will be full in"));
     }
 }
 
@@ -142,7 +142,8 @@ static void test_only_a_low_disk_has_an_outlook_and_the_finding_shows_it(void **
     (void)grow(1U << SIZE_TABLES, 50 * MB, 3);
     machine_collect(&machine, 0, &found);
     assert_true(findings_find(&found, FINDING_DISK_LOW, &one));
-    assert_non_null(strstr(one.text, "stops this node; at the current rate it is full in about"));
+    assert_non_null(
+        strstr(one.text, "stops this node; at the current rate it will be full in about"));
 }
 
 #define TEST(name) cmocka_unit_test_setup(name, set_up)

@@ -37,14 +37,14 @@ static void test_arguments_fill_the_names_in_their_order(void **state)
     finding_make(&one, FINDING_SESSION_BLOCKS, finding_number(7), "a\n{pid}\x1f", "idle", "replay");
     assert_string_equal(
         finding_sentence(&one, sentence, sizeof sentence),
-        "session 7 of a {pid}  (idle) holds up replay: wait, or end session 7");
+        "session 7 of a {pid}  (idle) is blocking replay: wait, or terminate session 7");
     finding_make(&one, FINDING_NO_SUPERUSER, "app");
     assert_string_equal(one.name, "no_superuser");
     assert_string_equal(one.subject, "app");
-    assert_string_equal(one.text, "\"app\" is no superuser, and the daemon needs one");
+    assert_string_equal(one.text, "\"app\" is not a superuser, and the daemon requires one");
     assert_non_null(strstr(finding_sentence(&one, sentence, sizeof sentence), "one; see auth"));
     finding_make(&one, FINDING_SLOT_NOT_MADE, "cdc");
-    assert_string_equal(one.text, "no logical slot \"cdc\": ?");
+    assert_string_equal(one.text, "the logical slot \"cdc\" was not created: ?");
 }
 
 static void test_the_worst_comes_first_and_nothing_twice(void **state)
@@ -144,7 +144,7 @@ static void test_the_private_part_of_a_row_is_only_in_the_detail(void **state)
 
     (void)state;
     finding_make(&one, FINDING_BACKUP_FAILS, "backup", "no room", "secret");
-    assert_string_equal(one.text, "pgBackRest's backup has failed, and is tried again: no room");
+    assert_string_equal(one.text, "pgBackRest's backup failed and will be retried: no room");
     assert_string_equal(one.detail, "secret");
     assert_null(strstr(finding_sentence(&one, sentence, sizeof sentence), "secret"));
 }
@@ -165,7 +165,9 @@ static void test_the_summaries_come_without_notes_and_details(void **state)
     findings_put(&list, &one);
     findings_add(&list, FINDING_SLOT_NOT_MADE, "c", "d");
     findings_to_texts(&list, &texts);
-    assert_string_equal(texts.trouble, "no logical slot \"a\": b; and no logical slot \"c\": d");
+    assert_string_equal(
+        texts.trouble,
+        "the logical slot \"a\" was not created: b; and the logical slot \"c\" was not created: d");
     assert_string_equal(
         texts.settings, "name has changed in its settings file: restart its daemon");
 }
@@ -178,14 +180,14 @@ static void test_a_remedy_names_its_condition_before_its_act(void **state)
         const char *condition;
         const char *act;
     } rows[] = {
-        {FINDING_PAGES_DAMAGED,              "if this node is the primary", "switchover"    },
-        {FINDING_CLIENT_LOGIN_SLOW,          "if pg_locks shows",           "end the oldest"},
-        {FINDING_CONNECTIONS_USED_UP,        "if they wait",                "raise"         },
-        {FINDING_CONNECTIONS_NEARLY_USED_UP, "if they wait",                "raise"         },
-        {FINDING_ROLE_AT_LIMIT,              "if they wait",                "raise"         },
-        {FINDING_DATABASE_AT_LIMIT,          "if they wait",                "raise"         },
-        {FINDING_SLOT_FORGOTTEN,             "if it is gone for good",      "drop"          },
-        {FINDING_WAITS_FOR_ARCHIVE,          "only if both work",           "reinit"        },
+        {FINDING_PAGES_DAMAGED,              "if this node is the primary",         "switchover"          },
+        {FINDING_CLIENT_LOGIN_SLOW,          "if pg_locks shows",                   "terminate the oldest"},
+        {FINDING_CONNECTIONS_USED_UP,        "if sessions are waiting",             "raise"               },
+        {FINDING_CONNECTIONS_NEARLY_USED_UP, "if sessions are waiting",             "raise"               },
+        {FINDING_ROLE_AT_LIMIT,              "if sessions are waiting",             "raise"               },
+        {FINDING_DATABASE_AT_LIMIT,          "if sessions are waiting",             "raise"               },
+        {FINDING_SLOT_FORGOTTEN,             "if the consumer is permanently gone", "drop"                },
+        {FINDING_WAITS_FOR_ARCHIVE,          "only if both work",                   "reinit"              },
     };
 
     (void)state;

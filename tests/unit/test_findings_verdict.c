@@ -169,9 +169,9 @@ static void test_a_missing_or_other_vip_is_named(void **state)
     assert_int_equal(view.forecast.successor, 3);
     set_vip(3, "");
     expect(3, "vip_differs", VERDICT_WARNING);
-    assert_true(says(3, "it has no vip, and n1 has vip 10.0.0.5, 10.0.0.6"));
+    assert_true(says(3, "it has no vip, but n1 has vip 10.0.0.5, 10.0.0.6"));
     assert_true(view.verdict.successor_is_flawed);
-    assert_non_null(strstr(view.forecast.text, "But clients may then be kept out"));
+    assert_non_null(strstr(view.forecast.text, "But clients may then be refused"));
     set_vip(1, "");
     expect(1, "vip_differs", VERDICT_WRONG);
     assert_true(says(1, "no machine has that address now"));
@@ -220,7 +220,7 @@ static void test_connections_that_are_used_up_are_named(void **state)
     expect(1, "connections_nearly_used_up", VERDICT_WARNING);
     clients(1)->uses[PG_USE_CONNECTIONS].used = 97;
     expect(1, "connections_used_up", VERDICT_WRONG);
-    assert_true(says(1, "the role \"app\" has most of them"));
+    assert_true(says(1, "the role \"app\" uses the most"));
     clients(2)->uses[PG_USE_CONNECTIONS] = clients(1)->uses[PG_USE_CONNECTIONS];
     clients(1)->uses[PG_USE_CONNECTIONS] = (struct pg_use){.used = 0};
     expect(2, "connections_used_up", VERDICT_WARNING);
@@ -278,7 +278,7 @@ static void test_a_forgotten_slot_is_measured_by_its_disk(void **state)
     expect(1, "", VERDICT_OK);
     around(1)->wal_free_bytes = 500 * MB;
     expect(1, "slot_forgotten", VERDICT_WARNING);
-    assert_true(says(1, "slot \"old\" has no reader, and keeps 600 MB"));
+    assert_true(says(1, "slot \"old\" is inactive, and retains 600 MB"));
     *around(1) = (struct ha_surroundings){.wal_size_bytes = 5000 * MB, .wal_free_bytes = 4000 * MB};
     expect(1, "slot_forgotten", VERDICT_WARNING);
     *around(1) = (struct ha_surroundings){.wal_size_bytes = MB * MB, .wal_free_bytes = MB * MB};

@@ -210,7 +210,7 @@ static void test_the_only_replica_of_a_strict_cluster_is_not_removed_while_it_st
     ask(2, (struct command){.kind = COMMAND_MEMBER_REMOVE, .node = 2, .id = 7});
     lab_run(lab, 100);
     assert_int_equal(lab_reply(lab, 2, 7)->code, 412);
-    assert_non_null(strstr(lab_reply(lab, 2, 7)->text, "every commit would wait"));
+    assert_non_null(strstr(lab_reply(lab, 2, 7)->text, "all commits would block"));
 }
 
 static void test_a_member_is_first_taken_out_of_raft(void **state)
@@ -260,7 +260,8 @@ static void test_a_removal_does_not_wait_for_a_primary_that_nobody_can_be(void *
     lab_run(lab, 100);
     assert_reply(
         2, 7, 412,
-        "a member is removed only while there is a primary: `pgbatonctl list` says why there is "
+        "a member can be removed only while there is a primary: `pgbatonctl list` shows why there "
+        "is "
         "none");
 }
 
@@ -280,8 +281,8 @@ static void test_a_member_without_a_name_can_be_removed(void **state)
     assert_int_equal(view.member_count, 4);
     assert_string_equal(view.members[0].member.name, "10.0.0.4:2222");
     assert_string_equal(
-        view.members[0].problem, "has joined and never said its name: start its daemon, or remove "
-                                 "it by this address");
+        view.members[0].problem, "joined the cluster, but never reported its name: start its "
+                                 "daemon, or remove the member by this address");
     remove.node = view.members[0].id;
     lab_ask(lab, 1, &remove);
     assert_int_equal(lab_node(lab, 1)->update.remove_member, 4);
@@ -445,9 +446,10 @@ static void test_what_may_not_be_asked_for_is_refused(void **state)
 
     (void)state;
     lab_ask(lab, 1, &grant);
-    assert_reply(1, 7, 412, "this is an internal command, which only the Raft leader may give");
+    assert_reply(1, 7, 412, "this is an internal command, which only the Raft leader may issue");
     lab_ask(lab, 1, &newer);
-    assert_reply(1, 8, 412, "the leader runs an older version, which does not know this request");
+    assert_reply(
+        1, 8, 412, "the leader runs an older version, which does not support this request");
 }
 
 static void test_without_a_leader_the_one_who_asks_is_told_in_the_end(void **state)
@@ -463,9 +465,9 @@ static void test_without_a_leader_the_one_who_asks_is_told_in_the_end(void **sta
         "status unknown: the change may still take effect, so check for that before you repeat it");
 }
 
-#define NO_MAJORITY                                                                                \
-    "no majority of the voters is connected; start the nodes that are down, or repair the network" \
-    "; if they are lost for good, see `pgbatonctl recover --help`"
+#define NO_MAJORITY                                                                             \
+    "no majority of the voters is connected; start the nodes that are down, or fix the network" \
+    "; if they are permanently lost, see `pgbatonctl recover --help`"
 
 static void test_without_a_majority_the_one_who_asks_is_told_so(void **state)
 {
@@ -490,7 +492,7 @@ static void test_too_many_asks_at_a_time_are_turned_away(void **state)
         ask(2, configuration("{}", 1, id));
     }
     assert_null(lab_reply(lab, 2, 4));
-    assert_reply(2, 5, 503, "too many requests at a time");
+    assert_reply(2, 5, 503, "too many concurrent requests");
     lab_run(lab, 21000); /* The places become free again. */
     lab->log_stalled = false;
     lab_run(lab, 1000);

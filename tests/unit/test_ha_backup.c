@@ -85,7 +85,7 @@ static void test_a_cluster_that_lost_all_data_goes_on_with_the_backup_that_an_op
     assert_int_equal(restore_count(), 3);
     assert_int_equal(lab_primary(lab), 0);
     assert_non_null(strstr(
-        lab_node(lab, lab->leader)->ha->leader.no_grant_reason, "name a candidate in a failover"));
+        lab_node(lab, lab->leader)->ha->leader.no_grant_reason, "run a failover with a candidate"));
     lab_ask(lab, 1, &failover);
     lab_until(lab, lab_all_is_well, 20000);
     assert_int_equal(lab_primary(lab), 2);

@@ -83,7 +83,7 @@ static void test_the_only_voter_decides_nothing_until_a_member_answers(void **st
     assert_non_null(strstr(view.problem, "\"n2\", \"n3\""));
     lab_switchover(lab, OLD, OLD, CANDIDATE, 7);
     lab_run(lab, 1000);
-    assert_non_null(strstr(lab_reply(lab, OLD, 7)->text, "too few members are heard"));
+    assert_non_null(strstr(lab_reply(lab, OLD, 7)->text, "too few members are reachable"));
 
     lab_daemon_starts(lab, KEPT);
     lab_until(lab, lab_somebody_serves, 5000);
@@ -201,7 +201,7 @@ static void test_a_failover_needs_a_majority_that_is_stuck_and_quiet(void **stat
     assert_refuses(true, "novote");
     lab_daemon_dies(lab, KEPT);
     lab_step(lab);
-    assert_refuses(true, "hears no majority");
+    assert_refuses(true, "cannot reach a majority");
 }
 
 static void test_the_candidate_refuses_if_only_another_member_hears_the_primary(void **state)
@@ -215,8 +215,8 @@ static void test_the_candidate_refuses_if_only_another_member_hears_the_primary(
     lab_daemon_starts(lab, 4);
     lab_run(lab, 15000);
     assert_int_equal(lab_primary(lab), OLD);
-    assert_refuses(false, "heard that primary or a Raft leader");
-    assert_refuses(true, "heard that primary or a Raft leader");
+    assert_refuses(false, "in contact with that primary or a Raft leader");
+    assert_refuses(true, "in contact with that primary or a Raft leader");
 }
 
 static void test_an_election_gets_ten_seconds(void **state)
@@ -305,7 +305,7 @@ static void test_a_later_epoch_needs_the_option_and_more_wal_of_a_replica_does_n
     heard_of(KEPT)->position.lsn -= 2;
     assert_list_says("`pgbatonctl failover --candidate n2`");
     heard_of(KEPT)->may_have_more = true;
-    assert_list_says("but \"n3\" has not told yet");
+    assert_list_says("but \"n3\" has not reported yet");
     heard_of(KEPT)->run = PG_RUN_STOPPED;
     assert_list_says("if you can, unless its log says");
 
@@ -482,7 +482,7 @@ static void test_the_first_grant_of_an_era_is_never_proven(void **state)
     lab_until(lab, lab_somebody_serves, 30000);
     grant = &lab_cluster(lab)->last;
     assert_false(grant->proven || grant->fenced);
-    assert_non_null(strstr(grant->proof, "what \"n1\" wrote alone is lost"));
+    assert_non_null(strstr(grant->proof, "what only \"n1\" had is lost"));
 }
 
 int main(void)

@@ -130,13 +130,14 @@ static void test_only_a_proof_or_the_old_primary_rules_a_loss_out(void **state)
         bool lost_nothing;
         const char *text;
     } cases[] = {
-        {0,     0, EVENT_PROOF_NONE,        false, "perhaps the last commits of n1; "                    },
-        {20100, 0, EVENT_PROOF_NONE,        false, "perhaps the last commits of n1 (100 bytes of WAL)"   },
-        {20000, 0, EVENT_PROOF_NONE,        false, "nothing: n2 had all WAL of n1"                       },
-        {20100, 0, EVENT_PROOF_NONE,        true,  "nothing: the WAL that only n1 had has no transaction"},
-        {0,     1, EVENT_PROOF_NONE,        false, "1 transaction that only n1 had (500 bytes of WAL)"   },
-        {0,     3, EVENT_PROOF_ALL_WAL,     false, "3 transactions"                                      },
-        {0,     3, EVENT_PROOF_SYNCHRONOUS, false, "nothing that a client was told of"                   },
+        {0,     0, EVENT_PROOF_NONE,        false, "possibly the last commits of n1; "                 },
+        {20100, 0, EVENT_PROOF_NONE,        false, "possibly the last commits of n1 (100 bytes of WAL)"},
+        {20000, 0, EVENT_PROOF_NONE,        false, "nothing: n2 had all WAL of n1"                     },
+        {20100, 0, EVENT_PROOF_NONE,        true,
+         "nothing: the WAL that only n1 had contains no transactions"                                  },
+        {0,     1, EVENT_PROOF_NONE,        false, "1 transaction that only n1 had (500 bytes of WAL)" },
+        {0,     3, EVENT_PROOF_ALL_WAL,     false, "3 transactions"                                    },
+        {0,     3, EVENT_PROOF_SYNCHRONOUS, false, "nothing that was acknowledged to a client"         },
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -248,7 +249,7 @@ static void test_a_candidate_with_as_much_wal_may_have_lost_a_tie(void **state)
     text_init(&out, sentence, sizeof sentence);
     story_add_candidate(&change, &candidate, &out);
     assert_string_equal(
-        sentence, "had no less WAL, but ranked lower, for example by replay time, site or "
+        sentence, "had at least as much WAL, but ranked lower, for example by replay time, site or "
                   "failover_priority, or lost a tie (at 0/10)");
 }
 

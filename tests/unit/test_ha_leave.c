@@ -98,15 +98,15 @@ static void test_the_primary_serves_alone_and_returns_the_votes(void **state)
         stop_after_lingering("2");
         assert_voters("1");
         assert_serves_on(PRIMARY);
-        assert_non_null(strstr(view_of(PRIMARY)->members[0].problem, "it is alone"));
-        assert_null(strstr(view_of(PRIMARY)->members[0].problem, "repair"));
+        assert_non_null(strstr(view_of(PRIMARY)->members[0].problem, "it is running alone"));
+        assert_null(strstr(view_of(PRIMARY)->members[0].problem, "fix"));
         assert_int_equal(lab_node(lab, PRIMARY)->pg.sync.wanted, 0);
         lab_daemon_starts(lab, 2);
         lab_daemon_starts(lab, 3);
         lab_until(lab, lab_all_is_well, 5000);
         assert_serves_on(PRIMARY);
         assert_voters("123");
-        assert_null(strstr(view_of(PRIMARY)->members[0].problem, "it is alone"));
+        assert_null(strstr(view_of(PRIMARY)->members[0].problem, "it is running alone"));
     }
 }
 
@@ -139,7 +139,8 @@ static void test_all_votes_are_taken_when_a_stop_costs_the_majority(void **state
     stop_after_lingering("3");
     assert_voters("1");
     assert_serves_on(PRIMARY);
-    assert_non_null(strstr(view_of(PRIMARY)->members[0].problem, "until 3 of the 5 members run"));
+    assert_non_null(
+        strstr(view_of(PRIMARY)->members[0].problem, "until 3 of the 5 members are running"));
     assert_in_range(stop("2"), 0, SOON_MS);
     assert_voters("1");
     assert_serves_on(PRIMARY);
@@ -309,7 +310,7 @@ static void test_the_replicas_wait_for_the_last_primary(void **state)
     lab_daemon_starts(lab, 3);
     lab_run(lab, 10000);
     assert_int_equal(lab_primary(lab), 0);
-    assert_non_null(strstr(view_of(2)->problem, "waits for the last primary \"n1\""));
+    assert_non_null(strstr(view_of(2)->problem, "is waiting for the last primary \"n1\""));
     assert_non_null(strstr(view_of(2)->problem, "failover"));
     assert_true(view_of(2)->needs_failover);
     lab_daemon_starts(lab, PRIMARY);

@@ -120,7 +120,7 @@ static void test_a_replica_without_a_stream_says_that_it_waits_for_the_archive(v
     ha->settings.nostream = ha->facts.restores_wal = true;
     assert_string_equal(trouble_of(ha), "");
     ha->cluster.last.served_at.timeline++;
-    assert_non_null(strstr(trouble_of(ha), "the archive has a gap: reinit it"));
+    assert_non_null(strstr(trouble_of(ha), "the archive has a gap: reinit this replica"));
 }
 
 static void test_a_tag_that_cannot_be_followed_is_explained(void **state)
@@ -131,10 +131,10 @@ static void test_a_tag_that_cannot_be_followed_is_explained(void **state)
         const char *why2;
         const char *why3;
     } cases[] = {
-        {"",   "x",  "",                                   "names \"x\", which is no member"   },
-        {"",   "n3", "",                                   "\"n3\", and these tags form a loop"},
-        {"n3", "n2", "\"n3\", and these tags form a loop", "\"n2\", and these tags form a loop"},
-        {"",   "n1", "",                                   ""                                  },
+        {"",   "x",  "",                                   "specifies \"x\", which is not a member"},
+        {"",   "n3", "",                                   "\"n3\", and these tags form a loop"    },
+        {"n3", "n2", "\"n3\", and these tags form a loop", "\"n2\", and these tags form a loop"    },
+        {"",   "n1", "",                                   ""                                      },
     };
 
     (void)state;

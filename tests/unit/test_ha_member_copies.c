@@ -252,9 +252,9 @@ static void test_people_read_of_a_missing_copy_and_of_the_restart_for_it(void **
     lab_node(lab, 2)->pg.gets_no_wal = true;
     lab_node(lab, 2)->pg.upstream = 0;
     lab_run(lab, 3000);
-    assert_told(2, "the daemon restarts its PostgreSQL to load copies");
+    assert_told(2, "the daemon is restarting its PostgreSQL to load copies");
     lab_run(lab, 30000);
-    assert_told(2, "does not stream from the primary");
+    assert_told(2, "is not streaming from the primary");
 }
 
 static bool is_promoting(const struct lab *cluster)

@@ -181,7 +181,7 @@ static void test_people_read_that_clients_wait_where_the_daemon_has_died(void **
     ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
     assert_string_equal(
         view.members[OTHER - 1].problem,
-        "its daemon is not reachable: start it, or repair the network");
+        "its daemon is not reachable: start it, or fix the network");
 }
 
 static void test_clients_wait_through_a_failover_that_comes_between(void **state)

@@ -92,7 +92,7 @@ static void test_the_primary_starts_in_place_if_the_replicas_would_replay_longer
         pg_of(PRIMARY)->facts.redo_bytes = 100000000;
         crash(5000);
         assert_int_equal(serves_within(6000), PRIMARY);
-        assert_non_null(strstr(lab_cluster(lab)->last.reason, "longer for its replay"));
+        assert_non_null(strstr(lab_cluster(lab)->last.reason, "longer to replay WAL"));
     }
 }
 

@@ -280,10 +280,10 @@ static void test_a_replay_that_is_paused_or_waits_for_a_query_is_kept(void **sta
     (void)state;
     fill(2);
     facts(2)->replay_paused = true;
-    assert_kept(2, "is paused, or waits");
+    assert_kept(2, "is paused, or blocked");
     facts(2)->replay_paused = false;
     facts(2)->replay_conflicts = true;
-    assert_kept(2, "is paused, or waits");
+    assert_kept(2, "is paused, or blocked");
 }
 
 static void test_a_former_primary_is_kept(void **state)

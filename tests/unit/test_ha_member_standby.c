@@ -416,7 +416,7 @@ static void test_the_primary_stays_while_the_other_site_does_not_answer(void **s
     lab_run(lab, 20 * TTL_MS);
     assert_int_equal(lab_primary(lab), primary);
     ha_view(lab_node(lab, primary)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.members[primary - 1].problem, "stays the primary"));
+    assert_non_null(strstr(view.members[primary - 1].problem, "remains the primary"));
     lab->outside.cut = false;
     lab->outside.pg.lsn = lab_node(lab, primary)->pg.lsn + 1000000;
     lab_until(lab, lab_all_follow_outside, 15000);

@@ -89,7 +89,7 @@ static void test_it_stays_if_wal_waits_for_the_archive(void **state)
     start(false, START_MS);
     facts_of(PRIMARY)->wal_waits = true;
     lab_postgres_dies(lab, PRIMARY);
-    assert_stays_because("WAL waits there for the archive");
+    assert_stays_because("it has WAL that is not archived yet");
 }
 
 static void test_only_the_setting_goes_before_primary_start_timeout(void **state)
@@ -118,7 +118,7 @@ static void test_a_stop_by_hand_moves_nothing_however_often_it_comes(void **stat
         } else {
             facts_of(PRIMARY)->unfit = PG_UNFIT_SHUTTING;
         }
-        assert_stays_because("somebody has stopped it by hand");
+        assert_stays_because("it was stopped manually");
         lab_run(lab, TTL_MS);
     }
     assert_int_equal(lab_node(lab, PRIMARY)->noted[HA_NOTE_PG_DIED], 0);

@@ -120,7 +120,7 @@ static void test_a_replica_that_turns_out_to_be_forked_in_a_pause_keeps_its_file
     lab_daemon_dies(lab, node->id);
     node->pg.facts.record.forked = node->pg.facts.record.fork_has_data = true;
     lab_daemon_starts(lab, node->id);
-    expect_wait(node, "in a pause");
+    expect_wait(node, "while the cluster is paused");
     set_pause(false);
     lab_until(lab, lab_all_is_well, 20000);
     lab_run(lab, 5000);

@@ -442,7 +442,7 @@ static void test_a_failover_is_not_made_when_the_majority_is_back_much_later(voi
     lab_power_on(lab, CANDIDATE);
     lab_until(lab, second_epoch_serves, 2 * LONG_MS);
     assert_int_equal(lab_primary(lab), OTHER);
-    assert_non_null(strstr(cluster_outcome(lab_cluster(lab), 7)->text, "ask again"));
+    assert_non_null(strstr(cluster_outcome(lab_cluster(lab), 7)->text, "retry"));
 }
 
 /* Its node has said that it is gone, and the leader may have handed over because of that. */
@@ -710,7 +710,7 @@ static void test_a_pause_without_its_primary_does_not_end_and_says_so(void **sta
     assert_int_equal(lab_cluster(lab)->epoch, 1);
     ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
     assert_true(text_starts_with(
-        view.problem, "the pause cannot end, because the primary \"n1\" is not heard"));
+        view.problem, "the pause cannot end, because the primary \"n1\" is not responding"));
     lab_power_on(lab, PRIMARY);
     lab_until(lab, lab_all_is_well, LONG_MS);
 }
@@ -745,7 +745,7 @@ static void test_people_read_why_a_pause_does_not_begin(void **state)
     lab_run(lab, LONG_MS);
     assert_true(says_primary(lab));
     ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
-    assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause does not begin"));
+    assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause cannot begin"));
     postgres(PRIMARY)->fails_to_record = false;
     lab_until(lab, is_free, LONG_MS);
     lab_run(lab, 2000);
@@ -775,7 +775,7 @@ static void test_people_read_why_a_pause_does_not_end_at_a_stopped_primary(void 
     set_pause(false);
     lab_run(lab, LONG_MS);
     ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
-    assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause does not end"));
+    assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause cannot end"));
     assert_int_equal(lab_cluster(lab)->epoch, 1);
     postgres(PRIMARY)->port_is_taken = false;
     lab_until(lab, lab_all_is_well, 3 * LONG_MS);
@@ -792,7 +792,7 @@ static void test_people_read_that_the_guard_keeps_its_deadline_in_a_pause(void *
     set_pause(true);
     lab_run(lab, LONG_MS);
     ha_view(lab_node(lab, CANDIDATE)->ha, lab->now_ms, &view);
-    assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause does not begin"));
+    assert_true(text_starts_with(view.members[PRIMARY - 1].problem, "the pause cannot begin"));
     assert_int_equal(lab_count(lab, COMMAND_PAUSE), 3); /* It is not tried for ever. */
 }
 

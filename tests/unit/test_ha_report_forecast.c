@@ -97,7 +97,7 @@ static void test_the_successor_is_not_the_neighbour_of_the_primary(void **state)
     start("aabbC", HA_SYNC_OFF);
     assert_comes_true(
         "dca", FORECAST_RISK,
-        "If dca is lost now, n3 takes over. It lacks nothing now, but the last commits may be "
+        "If dca is lost now, n3 takes over. It is caught up now, but the last commits may be "
         "lost.");
 }
 
@@ -111,7 +111,7 @@ static void test_nobody_takes_over_if_all_synchronous_replicas_are_lost_too(void
     assert_comes_true(
         "dca", FORECAST_NONE,
         "If dca is lost now, no node takes over: the primary and all its synchronous replicas are "
-        "there, so n3 may lack commits.");
+        "in that site, so n3 may lack commits.");
 }
 
 static void test_in_quorum_mode_one_replica_beside_the_primary_is_too_many(void **state)
@@ -121,7 +121,7 @@ static void test_in_quorum_mode_one_replica_beside_the_primary_is_too_many(void 
     assert_comes_true(
         "dca", FORECAST_NONE,
         "If dca is lost now, no node takes over: the primary and enough replicas to confirm a "
-        "commit are there, so n3 may lack commits.");
+        "commit are in that site, so n3 may lack commits.");
 }
 
 static void test_a_site_with_most_votes_takes_the_cluster_with_it(void **state)
@@ -131,12 +131,12 @@ static void test_a_site_with_most_votes_takes_the_cluster_with_it(void **state)
     assert_non_null(strstr(forecast_of("dca")->help, "three sites"));
     assert_comes_true(
         "dca", FORECAST_NONE,
-        "If dca is lost now, no node takes over: 2 of 5 votes are left, which is no majority.");
+        "If dca is lost now, no node takes over: 2 of 5 votes are left, which is not a majority.");
     start("abb", HA_SYNC_OFF);
     assert_comes_true(
         "dcb", FORECAST_NONE,
         "If dcb is lost now, n1 stops being the primary, and no node takes over: 1 of 3 votes is "
-        "left, which is no majority.");
+        "left, which is not a majority.");
 }
 
 static void test_a_member_that_is_off_already_has_no_vote_to_give(void **state)
@@ -147,12 +147,13 @@ static void test_a_member_that_is_off_already_has_no_vote_to_give(void **state)
     lab_power_off(lab, 5);
     lab_run(lab, 2 * lab->dynamic.ttl_ms);
     assert_string_equal(
-        forecast_of("dcc")->text, "No node of dcc answers. Without them n1 stays the primary.");
+        forecast_of("dcc")->text,
+        "No node in dcc is responding. Without them n1 stays the primary.");
     assert_non_null(strstr(forecast_of("dcb")->help, "start the nodes"));
     assert_comes_true(
         "dcb", FORECAST_NONE,
         "If dcb is lost now, n1 stops being the primary, and no node takes over: 2 of 5 votes are "
-        "left, which is no majority.");
+        "left, which is not a majority.");
 }
 
 static void test_a_primary_that_has_all_votes_needs_no_other_site(void **state)
@@ -166,7 +167,7 @@ static void test_a_primary_that_has_all_votes_needs_no_other_site(void **state)
     assert_int_equal(all_sites()->votes, 3);
     assert_int_equal(all_sites()->sites[1].votes, 2);
     assert_comes_true(
-        "dcb", FORECAST_OK, "No node of dcb answers. Without them n1 stays the primary.");
+        "dcb", FORECAST_OK, "No node in dcb is responding. Without them n1 stays the primary.");
 }
 
 static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
@@ -175,7 +176,7 @@ static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
     start("abC", HA_SYNC_ON);
     assert_comes_true(
         "dcb", FORECAST_OK,
-        "If dcb is lost now, n1 stays the primary. Commits then go on without a synchronous "
+        "If dcb is lost now, n1 stays the primary. Commits then continue without a synchronous "
         "replica.");
     place("abC", HA_SYNC_ON);
     lab->dynamic.sync_strict = true;
@@ -184,8 +185,8 @@ static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
     assert_true(forecast_of("dca")->commits_wait);
     assert_comes_true(
         "dcb", FORECAST_RISK,
-        "If dcb is lost now, n1 stays the primary. But commits then wait: no replica is left that "
-        "may be synchronous, and synchronous_mode_strict is on.");
+        "If dcb is lost now, n1 stays the primary. But commits then block: no remaining replica "
+        "can be synchronous, and synchronous_mode_strict is on.");
 }
 
 static void test_in_strict_mode_a_nosync_replica_keeps_the_commits_going(void **state)
@@ -238,7 +239,7 @@ static void test_failsafe_mode_bears_the_loss_of_witnesses(void **state)
     settle();
     assert_string_equal(
         forecast_of("dca")->text,
-        "If dca is lost now, no node takes over: all nodes with PostgreSQL are there.");
+        "If dca is lost now, no node takes over: all nodes with PostgreSQL are in that site.");
     assert_comes_true(
         "dcb", FORECAST_OK,
         "If dcb is lost now, n1 stays the primary without a majority, because failsafe_mode is "
@@ -255,8 +256,9 @@ static void test_a_standby_cluster_loses_no_commit(void **state)
     assert_string_equal(
         forecast_of("dcb")->text, "If dcb is lost now, n1 stays the standby leader.");
     assert_string_equal(
-        forecast_of("dca")->text, "If dca is lost now, n2 takes over, and gets what it lacks from "
-                                  "the cluster that it follows.");
+        forecast_of("dca")->text,
+        "If dca is lost now, n2 takes over, and fetches any missing WAL from "
+        "the cluster that it follows.");
     lab_power_off(lab, PRIMARY);
     lab_run(lab, 6 * lab->dynamic.ttl_ms);
     assert_int_equal(lab_standby_leader(lab), 2);

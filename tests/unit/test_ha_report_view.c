@@ -217,7 +217,7 @@ static void test_members_are_sorted_by_name_and_one_leads(void **state)
         assert_int_equal(member->status.state, HA_STATE_RUNNING);
         assert_int_equal(member->status.role, i + 1 == 1 ? HA_ROLE_PRIMARY : HA_ROLE_REPLICA);
         assert_string_equal(
-            member->takeover, i + 1 == 1 ? "is the leader already" : "may take over");
+            member->takeover, i + 1 == 1 ? "is already the leader" : "may take over");
     }
     assert_int_equal(view.primary, 1);
     assert_int_equal(view.raft_leader, 1);
@@ -306,14 +306,14 @@ static void test_every_node_tells_why_nobody_is_primary_and_what_helps(void **st
     for (uint64_t id = 2; id <= 3; id++) {
         expect_reason(
             id,
-            "start \"n1\", the last primary, or name a candidate in a failover: \"n2\" is tagged "
+            "start \"n1\", the last primary, or run a failover with a candidate: \"n2\" is tagged "
             "nofailover; \"n3\" is tagged nofailover; \"n1\" is not reachable");
     }
     lab_power_off(lab, 2);
     lab_run(lab, 2 * TTL_MS);
     expect_reason(
-        3, "no majority of the voters is connected: start the nodes that are down, or repair the "
-           "network; if they are lost for good, see `pgbatonctl recover --help`");
+        3, "no majority of the voters is connected: start the nodes that are down, or fix the "
+           "network; if they are permanently lost, see `pgbatonctl recover --help`");
     lab_power_on(lab, 1);
     lab_until(lab, lab_somebody_serves, 20000);
     lab_run(lab, TTL_MS);
@@ -331,7 +331,7 @@ static void test_a_listed_node_of_another_cluster_is_told(void **state)
     lab_run(lab, TTL_MS);
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
     assert_non_null(strstr(view.problem, "the node at 10.0.0.9:2222 belongs to another cluster"));
-    assert_true(text_ends_with(view.problem, "and start it")); /* It was not cut. */
+    assert_true(text_ends_with(view.problem, "and start the daemon")); /* It was not cut. */
 }
 
 /* All nodes are up, and it would not help to start any. */
@@ -343,12 +343,12 @@ static void test_a_majority_that_has_lost_its_stores_is_told(void **state)
     lab_power_off(lab, 2);
     lab_run(lab, 2 * TTL_MS);
     expect_reason(
-        3, "no majority of the voters is connected: start the nodes that are down, or repair the "
-           "network; if they are lost for good, see `pgbatonctl recover --help`");
+        3, "no majority of the voters is connected: start the nodes that are down, or fix the "
+           "network; if they are permanently lost, see `pgbatonctl recover --help`");
     lab_node(lab, 2)->lost_its_store = true;
     lab_run(lab, TTL_MS);
     expect_reason(
-        3, "the Raft stores of too many voters were lost or are old: run \"pgbatonctl recover\" on "
+        3, "the Raft stores of too many voters are lost or outdated: run \"pgbatonctl recover\" on "
            "the "
            "node with the newest data");
 }
@@ -367,7 +367,7 @@ static void test_the_node_that_is_nearest_to_being_chosen_comes_first(void **sta
     lab_run(lab, 6 * TTL_MS);
     expect_reason(
         2,
-        "start \"n1\", the last primary, or name a candidate in a failover: \"n3\" lags more than "
+        "start \"n1\", the last primary, or run a failover with a candidate: \"n3\" lags more than "
         "maximum_lag_on_failover; \"n2\" is tagged nofailover; \"n1\" is not reachable");
 }
 
@@ -409,8 +409,8 @@ static void test_a_promotion_that_hangs_gets_advice(void **state)
     lab_power_off(lab, 1);
     lab_run(lab, 15000);
     ha_view(lab_node(lab, 2)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.problem, "is taking over, and has needed 1"));
-    assert_non_null(strstr(view.problem, "if it hangs, stop its daemon"));
+    assert_non_null(strstr(view.problem, "is taking over, and has taken 1"));
+    assert_non_null(strstr(view.problem, "if it is hung, stop its daemon"));
 }
 
 static const char *problem_of(const struct ha *ha, const struct ha_member_view *member)
@@ -436,30 +436,32 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
         struct ha_status status;
         const char *problem;
     } cases[] = {
-        {good, ""                                                                                },
-        {good, "does not stream from the primary; if this lasts: look at its log"                },
-        {good, "does not stream from the primary; if this lasts: its WAL diverged"               },
-        {good, ""                                                                                }, /* From the archive. */
-        {good, "its replay is paused: run `SELECT pg_wal_replay_resume()` there"                 },
-        {good, "its watchdog is required and does not work: repair it, or set watchdog.mode: "
-               "automatic"                                                         },
-        {good, "its PostgreSQL does not start: no space left"                                    },
-        {good, "its PostgreSQL has crashed: look at its log"                                     },
-        {good, "its PostgreSQL does not run: its WAL diverged"                                   },
-        {good, ""                                                                                }, /* It waits for a primary. */
-        {good, ""                                                                                }, /* It is being cloned. */
-        {good, "could not make the new cluster: no such locale"                                  },
-        {good, "its data directory cannot be used: look at its log; if this cannot be repaired, "
-               "and nobody needs these data, move them away, and it is cloned"     },
-        {good, "the daemon cannot log in: no pg_hba.conf entry"                                  },
-        {good, "its PostgreSQL cannot serve: its disk hangs; repair it, or start a node that can "
-               "take over"                                                         },
-        {good, "its replay stands still; and a setting is not in effect: ssl"                    },
-        {good, "a setting is not in effect: ssl"                                                 },
-        {good, "does not stream from the primary; if this lasts: its WAL diverged"               },
-        {good, "its data directory cannot be used: look at its log; it waits to be cloned"       },
+        {good, ""                                                                                 },
+        {good, "is not streaming from the primary; if this persists: check its log"               },
+        {good, "is not streaming from the primary; if this persists: its WAL diverged"            },
+        {good, ""                                                                                 }, /* From the archive. */
+        {good, "its replay is paused: run `SELECT pg_wal_replay_resume()` there"                  },
         {good,
-         "has made no progress for 12 s: it copies; if this lasts, look at its disks and its log"},
+         "its watchdog is required, but is not working: fix the watchdog, or set watchdog.mode: "
+         "automatic"                                                                              },
+        {good, "its PostgreSQL does not start: no space left"                                     },
+        {good, "its PostgreSQL crashed: check its log"                                            },
+        {good, "its PostgreSQL is not running: its WAL diverged"                                  },
+        {good, ""                                                                                 }, /* It waits for a primary. */
+        {good, ""                                                                                 }, /* It is being cloned. */
+        {good, "could not initialize the new cluster: no such locale"                             },
+        {good, "its data directory cannot be used: check its log; if this cannot be fixed, and you "
+               "do not need that data, move it away, and the node is cloned"        },
+        {good, "the daemon cannot log in: no pg_hba.conf entry"                                   },
+        {good,
+         "its PostgreSQL cannot serve: its disk hangs; fix the cause, or start a node that can "
+         "take over"                                                                              },
+        {good, "its replay stands still; and a setting is not in effect: ssl"                     },
+        {good, "a setting is not in effect: ssl"                                                  },
+        {good, "is not streaming from the primary; if this persists: its WAL diverged"            },
+        {good, "its data directory cannot be used: check its log; it is waiting to be cloned"     },
+        {good,
+         "has made no progress for 12 s: it copies; if this persists, check its disks and its log"},
     };
     const struct ha *ha = lab_node(lab, 2)->ha;
     struct ha_member_view late = {.known = true, .fresh = true, .status = good};
@@ -508,8 +510,7 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
         assert_string_equal(problem_of(ha, &member), cases[i].problem);
         member.fresh = false;
         assert_string_equal(
-            problem_of(ha, &member),
-            "its daemon is not reachable: start it, or repair the network");
+            problem_of(ha, &member), "its daemon is not reachable: start it, or fix the network");
     }
 }
 
@@ -529,8 +530,8 @@ static void test_a_disk_that_is_not_mounted_is_named_by_every_node(void **state)
     assert_string_equal(
         view.members[1].problem,
         "its data directory cannot be used: the files of a tablespace are gone from "
-        "\"/srv/fast\": mount its disk; if this cannot be repaired, and nobody needs these data, "
-        "move them away, and it is cloned");
+        "\"/srv/fast\": mount its disk; if this cannot be fixed, and you do not need that data, "
+        "move it away, and the node is cloned");
     lab_node(lab, 2)->pg.hangs = true;
     facts->lost = PG_LOST_FILES;
     lab_local(lab, 2, HA_LOCAL_REINIT, 7);

@@ -65,8 +65,8 @@ static void test_requests_that_make_no_sense_are_turned_away(void **state)
         {CLUSTER_REQUEST_SWITCHOVER, "n1",     "nobody", false, 412,
          "candidate does not exists: the members are n1, n2, n3"                                  },
         {CLUSTER_REQUEST_FAILOVER,   NULL,     "n1",     false, 412,
-         "failover is not possible: no good candidates have been found: \"n1\" is the leader "
-         "already"                                                                                },
+         "failover is not possible: no good candidates have been found: \"n1\" is already the "
+         "leader"                                                                                 },
         {CLUSTER_REQUEST_SWITCHOVER, "n1",     "n2",     false, 0,   ""                           },
         {CLUSTER_REQUEST_SWITCHOVER, "n1",     NULL,     false, 0,   ""                           },
         {CLUSTER_REQUEST_SWITCHOVER, "n1",     "n2",     true,  0,   ""                           },
@@ -201,9 +201,9 @@ static const struct obstacle obstacles[] = {
     {tag_novote,     true,  false, "\"n3\" only serves reads (tag novote)"            },
     {cut_off,        false, false, "\"n3\" is not reachable"                          },
     {break_watchdog, false, false, "\"n3\" has a required watchdog that does not work"},
-    {end_stream,     false, true,  "\"n3\" does not stream from the primary"          },
+    {end_stream,     false, true,  "\"n3\" is not streaming from the primary"         },
     {fall_behind,    false, true,  "\"n3\" lags more than maximum_lag_on_failover"    },
-    {refuse_streams, false, true,  "\"n3\" would be without replicas"                 },
+    {refuse_streams, false, true,  "\"n3\" would have no replicas"                    },
     {lose_copies,    false, true,  "\"n3\" has no usable copy of a logical slot yet"  },
 };
 

@@ -155,7 +155,7 @@ static bool says_that_initdb_failed(const struct lab *any)
     const struct lab_node *leader = &any->nodes[any->leader - 1];
 
     return any->leader != 0 &&
-           strstr(leader->ha->leader.no_grant_reason, "tried and failed, and tries again") != NULL;
+           strstr(leader->ha->leader.no_grant_reason, "tried and failed, and retries") != NULL;
 }
 
 /* In the middle of its initdb; returns who it was. */
@@ -218,8 +218,8 @@ static void test_if_no_node_can_make_the_cluster_each_one_says_why(void **state)
     lab_run(lab, 10000);
     assert_string_equal(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "start a node that has an empty data directory and a section bootstrap in its settings: "
-        "\"n1\" has no section bootstrap in its settings; \"n2\" is tagged nofailover; \"n3\" has "
+        "start a node that has an empty data directory and a bootstrap section in its settings: "
+        "\"n1\" has no bootstrap section in its settings; \"n2\" is tagged nofailover; \"n3\" has "
         "a "
         "data directory that is not empty");
 }
@@ -232,7 +232,8 @@ static void test_who_was_to_initialise_and_comes_too_late_follows(void **state)
     lab_run(lab, 5000);
     assert_string_equal(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "start \"n1\", which was to initialise the cluster, or wait a minute for another node");
+        "start \"n1\", which was chosen to initialize the cluster, or wait a minute for another "
+        "node");
     lab_run(lab, 70000);
     assert_int_not_equal(lab_newest(lab, COMMAND_INIT)->command.node, 1);
     assert_true(lab_somebody_serves(lab));
@@ -606,7 +607,8 @@ static void test_a_primary_from_before_is_waited_for_and_members_may_come(void *
     assert_true(lab_node(lab, lab->leader)->ha->leader.nobody_ms != 0);
     assert_string_equal(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "start the daemon of \"n1\", or stop its PostgreSQL: it may still take writes, and nothing "
+        "start the daemon of \"n1\", or stop its PostgreSQL: it may still accept writes, and "
+        "nothing "
         "there can fence it");
 }
 
@@ -629,7 +631,7 @@ static void test_a_primary_from_before_that_falls_silent_is_named(void **state)
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 0);
     assert_string_equal(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "start the daemon of \"n1\", or repair the network to it: it has the running primary");
+        "start the daemon of \"n1\", or fix the network to it: the primary is running there");
 }
 
 /* All nodes lose power; on the first one the system starts PostgreSQL before the daemon comes. */
@@ -2124,7 +2126,8 @@ static void test_a_replica_without_wal_is_not_cloned_in_a_circle(void **state)
         lose_wal(id); /* It is removed faster than it can be copied. */
     }
     assert_in_range(lab_node(lab, id)->pg.clone_count, 3, 6);
-    assert_non_null(strstr(lab_node(lab, id)->ha->why_failed, "min, or for `pgbatonctl reinit`"));
+    assert_non_null(
+        strstr(lab_node(lab, id)->ha->why_failed, "min, unless you run `pgbatonctl reinit`"));
 }
 
 static void test_a_replica_without_wal_is_left_alone_if_the_settings_say_so(void **state)
@@ -2270,8 +2273,8 @@ static void test_a_replica_that_failed_to_start_is_not_said_to_have_crashed(void
         collect_own(node->ha, false, &found);
         assert_non_null(strstr(
             found_of(&found, TOPIC_SERVER),
-            comes_up ? "observed_standby: its PostgreSQL had ended several times, so"
-                     : "observed_standby: its PostgreSQL had failed to start, so"));
+            comes_up ? "observed_standby: its PostgreSQL exited several times, so"
+                     : "observed_standby: its PostgreSQL failed to start, so"));
     }
 }
 
@@ -3118,7 +3121,7 @@ static void assert_nobody_is_granted(void)
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
     assert_non_null(strstr(
         leader->leader.no_grant_reason,
-        "start \"n1\", the last primary, or name a candidate in a failover: "));
+        "start \"n1\", the last primary, or run a failover with a candidate: "));
 }
 
 static void test_restarted_daemons_promote_no_stale_replica(void **state)
@@ -3627,7 +3630,7 @@ static void test_existing_data_waits_for_a_node_that_may_have_been_the_primary(v
         if (cases[i].waits) {
             assert_non_null(strstr(
                 lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-                "name a candidate in a failover"));
+                "run a failover with a candidate"));
         }
         if (cases[i].late != 0) {
             lab_power_on(lab, cases[i].late);
@@ -3834,11 +3837,11 @@ static void test_a_node_with_the_name_or_address_of_a_member_is_refused(void **s
         const char *refusal; /* "": it joins. */
     } cases[] = {
         {{.name = "N2", .pg_host = "10.0.0.9", .pg_port = 5432},
-         "its name is that of member \"n2\""                        },
+         "its name is already used by member \"n2\""                      },
         {{.name = "n9", .pg_host = "127.0.0.1", .pg_port = 5432},
-         "its postgresql.connect_address is that of member \"n1\""  },
-        {{.name = "n9", .pg_host = "127.0.0.1", .pg_port = 5433}, ""},
-        {{.name = "n9", .witness = true},                         ""},
+         "its postgresql.connect_address is already used by member \"n1\""},
+        {{.name = "n9", .pg_host = "127.0.0.1", .pg_port = 5433}, ""      },
+        {{.name = "n9", .witness = true},                         ""      },
     };
 
     (void)state;

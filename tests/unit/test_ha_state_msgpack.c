@@ -924,8 +924,8 @@ static void test_a_count_that_promises_too_much_is_refused_at_once(void **state)
 {
     (void)state;
     for (size_t which = 0; which < ARRAY_SIZE(decoders); which++) {
-        REFUSED(which, "\xdf\xff\xff\xff\xff", "cut off");
-        REFUSED(which, "\x81\xa7history\xdd\xff\xff\xff\xff", "cut off");
+        REFUSED(which, "\xdf\xff\xff\xff\xff", "truncated");
+        REFUSED(which, "\x81\xa7history\xdd\xff\xff\xff\xff", "truncated");
         REFUSED(which, "\x81\xa1x\x91\x91\x91\x91\x91\x91\x91\x91\x90", "too many parts");
     }
 }

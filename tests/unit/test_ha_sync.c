@@ -203,7 +203,7 @@ static void test_a_new_node_of_a_version_that_is_too_old_gets_no_vote(void **sta
     lab_run(lab, 2 * TTL_MS);
     assert_true(lab_node(lab, 4)->is_learner);
     assert_true(lab_node(lab, 4)->noted[HA_NOTE_NOT_ADMITTED] > 0);
-    assert_non_null(strstr(problem_of(4), "is about to join; if this lasts, its log says why"));
+    assert_non_null(strstr(problem_of(4), "is about to join; if this persists, check its log"));
     assert_non_null(strstr(problem_of(4), "0.1.0"));
     lab_node(lab, 4)->old_version = NULL;
     lab_run(lab, 2 * TTL_MS);
@@ -298,7 +298,7 @@ static void test_people_read_that_a_connected_standby_gets_nothing(void **state)
     lab_run(lab, 5000);
     assert_string_equal(problem_of(3), "");
     lab_run(lab, 7000);
-    assert_non_null(strstr(problem_of(3), "connected, but gets no WAL"));
+    assert_non_null(strstr(problem_of(3), "connected, but receives no WAL"));
 }
 
 /* It holds the clients back, so it is never more than a moment behind. */
@@ -403,11 +403,10 @@ static void test_an_operator_is_told_which_node_has_the_commits(void **state)
     lab_run(lab, 5 * TTL_MS);
     assert_non_null(strstr(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "name \"n3\", which has the most WAL"));
+        "fail over to \"n3\", which has the most WAL"));
     lab_node(lab, 3)->pg.facts.watchdog_failed = true;
     lab_run(lab, 2 * TTL_MS);
-    assert_non_null(
-        strstr(lab_node(lab, lab->leader)->ha->leader.no_grant_reason, "repair \"n3\""));
+    assert_non_null(strstr(lab_node(lab, lab->leader)->ha->leader.no_grant_reason, "fix \"n3\""));
 }
 
 static void test_a_standby_that_is_cut_off_does_not_call_itself_synchronous(void **state)
@@ -657,7 +656,7 @@ static void test_commits_that_waited_for_nobody_survive_the_primary(void **state
     lab_postgres_dies(lab, 2);
     lab_until(lab, first_node_waits_for_nobody, 3 * TTL_MS);
     assert_names(1, "");
-    assert_non_null(strstr(problem_of(1), "no other one takes over by itself"));
+    assert_non_null(strstr(problem_of(1), "there is no automatic failover"));
     lab->write_bytes = 0;
     lab_node(lab, 1)->pg.lsn += 100; /* Less than asynchronous replication may lose. */
     lab_run(lab, 200);
@@ -1488,7 +1487,8 @@ static void test_a_primary_that_has_lost_wal_does_not_go_on_by_itself(void **sta
     lab_run(lab, 10 * TTL_MS);
     assert_int_equal(lab_primary(lab), 0);
     ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.problem, "primary: name a candidate")); /* All are there. */
+    assert_non_null(
+        strstr(view.problem, "primary: run a failover with a candidate")); /* All are there. */
 }
 
 static bool second_is_granted(const struct lab *any)
@@ -1683,7 +1683,7 @@ static void test_no_replica_follows_a_named_primary_that_had_lost_wal(void **sta
     for (uint64_t id = 2; id <= 3; id++) { /* One has more WAL than the primary, and one less. */
         assert_false(lab_node(lab, id)->pg.facts.receiver_running);
         assert_int_equal(lab_node(lab, id)->pg.rewind_count, 0);
-        assert_non_null(strstr(lab_node(lab, id)->ha->why_failed, "a primary had lost WAL"));
+        assert_non_null(strstr(lab_node(lab, id)->ha->why_failed, "a primary lost WAL"));
         lab_local(lab, id, HA_LOCAL_REINIT, 8);
     }
     lab_until(lab, lab_all_is_well, 10 * TTL_MS);
@@ -1750,7 +1750,7 @@ static void test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof(void
 {
     (void)state;
     assert_non_null(strstr(fail_to_promote_the_named_node(100), "instead of \"n1\""));
-    assert_non_null(strstr(fail_to_promote_the_named_node(10 * TTL_MS), "ask again"));
+    assert_non_null(strstr(fail_to_promote_the_named_node(10 * TTL_MS), "retry"));
 }
 
 /* The request waits for the named node to catch up, and the primary is lost meanwhile. */
@@ -1853,7 +1853,7 @@ static void test_a_grantee_whose_wal_was_reset_refuses(void **state)
     lab_node(lab, 2)->pg.facts.record.marker_epoch = 0;
     lab_power_on(lab, 2);
     lab_run(lab, TTL_MS);
-    assert_string_equal(lab_node(lab, 2)->ha->why_failed, "somebody has run pg_resetwal here");
+    assert_string_equal(lab_node(lab, 2)->ha->why_failed, "pg_resetwal was run here");
 }
 
 /* It has the id of the files that were granted, and as much WAL as the grant asks for. */
@@ -1868,7 +1868,7 @@ static void test_a_backup_in_the_place_of_the_grantee_is_not_promoted(void **sta
     lab_power_on(lab, 2);
     lab_run(lab, TTL_MS);
     assert_int_equal(lab_node(lab, 2)->noted[HA_NOTE_REFUSES_GRANT], 1);
-    assert_string_equal(lab_node(lab, 2)->ha->why_failed, "somebody has restored a backup here");
+    assert_string_equal(lab_node(lab, 2)->ha->why_failed, "a backup was restored here");
 }
 
 /* It has lost WAL, and replay has still to show where its WAL ends. */
@@ -2007,7 +2007,7 @@ static void test_people_read_why_a_standby_does_not_pledge(void **state)
     lab_power_off(lab, 1);
     lab_run(lab, 3 * TTL_MS);
     ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
-    assert_string_equal(view.members[1].problem, "cannot tell where its WAL ends: it failed");
+    assert_string_equal(view.members[1].problem, "cannot determine where its WAL ends: it failed");
 }
 
 static void test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode(void **state)
@@ -2019,7 +2019,7 @@ static void test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mo
     lab_node(lab, 1)->pg.facts.commits_alone = lab_node(lab, 1)->pg.facts.files_commit_alone = true;
     lab_run(lab, TTL_MS);
     ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.members[0].problem, "commits wait for no replica"));
+    assert_non_null(strstr(view.members[0].problem, "does not wait for replicas"));
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_proof("with a lower synchronous_commit, commits may be lost; other commits of n1");
@@ -2043,19 +2043,19 @@ static void test_people_read_when_commits_are_less_safe_than_the_settings_say(vo
     running(3, HA_SYNC_OFF, false);
     lab->dynamic.sync_only_in_file = true;
     configure();
-    assert_primary_says("bootstrap.dcs is only for a new cluster");
+    assert_primary_says("bootstrap.dcs applies only to a new cluster");
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab->write_bytes = 100;
     lab->dynamic.sync_only_in_file = false;
     lab->dynamic.sync_mode = HA_SYNC_QUORUM;
     lab->dynamic.sync_strict = true;
     configure();
-    assert_primary_says("does not protect yet");
+    assert_primary_says("does not protect all commits yet");
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = false;
     assert_primary_says("");
     lab_node(lab, 1)->pg.facts.commits_alone = true;
     lab_node(lab, 1)->pg.facts.checkpoint_stuck = true; /* Any user can cause this. */
-    assert_primary_says("a role, a database or a subscription has a lower synchronous_commit");
+    assert_primary_says("a role, database or subscription has a lower synchronous_commit");
     lab->dynamic.sync_node_count = 3;
     configure();
     assert_primary_says("only 2 of the 3 replicas");
@@ -2082,7 +2082,7 @@ static void test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_
     assert_string_equal(copy->ha->done.followed.own_name, "n3");
     assert_string_equal(copy->ha->done.followed.slot, "n3");
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.members[2].problem, "have the name of the member \"n2\""));
+    assert_non_null(strstr(view.members[2].problem, "use the same name as member \"n2\""));
 
     lab->leader = 3; /* It refuses itself, and goes on. */
     lab->term++;
@@ -2105,7 +2105,7 @@ static void test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up(vo
     lab_run(lab, 5 * TTL_MS);
     assert_true(lab_primary(lab) > 1);
     ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.members[0].problem, "its guard does not answer"));
+    assert_non_null(strstr(view.members[0].problem, "its guard is not responding"));
 }
 
 static void test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease(void **state)

@@ -49,7 +49,7 @@ static void test_the_last_change_before_the_trouble_is_named_and_not_the_repairs
     TAKE(&changes, true, 4 * MINUTE, {CHANGE_ROLE, 2, "app"}, access);
     TAKE(&changes, true, 6 * MINUTE, {CHANGE_ROLE, 3, "app"}, {CHANGE_ACCESS, 2, ""});
     assert_string_equal(said(&changes, MINUTE), "");
-    assert_string_equal(said(&changes, 3 * MINUTE), "the role \"app\" was made or changed");
+    assert_string_equal(said(&changes, 3 * MINUTE), "the role \"app\" was created or changed");
     assert_string_equal(said(&changes, 5 * MINUTE), "the parameter work_mem was changed");
     assert_string_equal(said(&changes, 6 * MINUTE - 5000), "pg_hba.conf was changed");
     assert_string_equal(said(&changes, 70 * MINUTE), "");

@@ -27,7 +27,7 @@ static void test_each_session_has_its_role_and_age_in_one_line(void **state)
     assert_string_equal(
         sentence,
         "CREATE INDEX CONCURRENTLY of the role \"app\" in the database \"shop\" (pid 7, for 12 min "
-        "5 s); a writing transaction of the role \"a b\" in the database \"shop\" (pid 8, for 92.0 "
+        "5 s); a write transaction of the role \"a b\" in the database \"shop\" (pid 8, for 92.0 "
         "s)");
 }
 

@@ -38,7 +38,7 @@ static void expect_hint(
 
 static void test_a_change_is_named_after_the_advice_and_only_if_it_can_be_the_cause(void **state)
 {
-    const char *role = "; just before this began, the role \"app\" was made or changed";
+    const char *role = "; just before this began, the role \"app\" was created or changed";
     const char *promotion = "; just before this began, this server became the primary";
     const char *setting = "; 5 minutes before this began, a parameter was set for \"shop\"";
 
@@ -75,7 +75,7 @@ static void test_duplicate_keys_alone_are_a_note_with_the_code_of_the_warning(vo
     assert_string_equal(one.name, "transactions_fail");
     assert_string_equal(one.subject, "shop");
     assert_int_equal(one.level, FINDING_NOTE);
-    assert_non_null(strstr(one.remedy, "nothing is wrong if the application counts on them"));
+    assert_non_null(strstr(one.remedy, "this is harmless if the application relies on them"));
 }
 
 static void test_sessions_that_stay_on_a_former_primary_are_to_be_ended(void **state)
@@ -84,11 +84,11 @@ static void test_sessions_that_stay_on_a_former_primary_are_to_be_ended(void **s
     struct finding one = finding_of(&effect);
 
     (void)state;
-    assert_non_null(strstr(one.remedy, "give them the floating address"));
+    assert_non_null(strstr(one.remedy, "point them to the VIP"));
     effect.was_primary = true;
     one = finding_of(&effect);
-    assert_null(strstr(one.remedy, "floating address"));
-    assert_non_null(strstr(one.remedy, "end the sessions that write"));
+    assert_null(strstr(one.remedy, "VIP"));
+    assert_non_null(strstr(one.remedy, "terminate the sessions that write"));
     assert_non_null(strstr(one.remedy, "`on-marked-down shutdown-sessions`"));
     assert_null(strstr(one.remedy, "[...]"));
 }
@@ -105,10 +105,10 @@ static void test_the_advice_for_a_lock_fits_its_holder(void **state)
          "pid 139 of the role \"app\", which is idle in a transaction that began 12 min 5 s ago",
          "end that transaction"},
         {SAMPLE_BLOCKER_PREPARED, "a prepared transaction", "ROLLBACK PREPARED"},
-        {SAMPLE_BLOCKER_REPLAY, "comes from the primary", "first find its holder on the primary"},
-        {SAMPLE_BLOCKER_REPLAY_WAITS, "waits for an older query here", "on this replica"},
+        {SAMPLE_BLOCKER_REPLAY, "replayed from the primary", "on the primary that writes this WAL, find the holder"},
+        {SAMPLE_BLOCKER_REPLAY_WAITS, "is waiting for an older query here", "on this replica"},
         {SAMPLE_BLOCKER_AUTOVACUUM, "autovacuum", "let the vacuum finish"},
-        {SAMPLE_BLOCKER_COMMIT, "pid 139", "waits for the synchronous standbys"},
+        {SAMPLE_BLOCKER_COMMIT, "pid 139", "is waiting for the synchronous standbys"},
   /* clang-format on */
     };
     struct effect effect = {
@@ -147,11 +147,12 @@ static void test_only_the_beginning_and_the_end_of_an_outage_are_events(void **s
     assert_string_equal(event_of(&found_ms, EFFECT_LOGINS_REFUSED, NOW_MS), "none");
     assert_string_equal(
         event_of(&found_ms, EFFECT_CLIENTS_FAIL, NOW_MS + 35000),
-        "an outage was found: clients_fail, for 35.0 s so far, in 4 sessions, with SQLSTATE 42703");
+        "an outage was detected: clients_fail, for 35.0 s so far, in 4 sessions, with SQLSTATE "
+        "42703");
     assert_string_equal(event_of(&found_ms, EFFECT_CLIENTS_BLOCKED, NOW_MS + 40000), "none");
     assert_string_equal(
         event_of(&found_ms, EFFECT_LOCK_WAIT, NOW_MS + 55000),
-        "the finding of an outage has ended, after 20.0 s");
+        "the outage is no longer reported, after 20.0 s");
     assert_string_equal(event_of(&found_ms, EFFECT_NONE, NOW_MS + 60000), "none");
 }
 

@@ -4,10 +4,10 @@
 #include "base/text.h"
 #include "tests/lib/test.h"
 
-#define SHUTS   "somebody is shutting it down, and nobody can log in"
-#define GONE    "\"global/pg_control\" is gone from its data directory"
-#define SILENT  "a log-in does not come back"
-#define NO_WAL  "no WAL gets to its disk"
+#define SHUTS   "it is being shut down externally, and accepts no logins"
+#define GONE    "\"global/pg_control\" is missing from its data directory"
+#define SILENT  "a test login does not complete"
+#define NO_WAL  "no WAL is being written to its disk"
 #define CONTROL "global/pg_control"
 
 struct row {
@@ -55,15 +55,15 @@ static void test_each_sign_of_trouble_makes_it_unfit_and_is_named(void **state)
     static const struct row rows[] = {
         {PG_UNFIT_SHUTTING, SHUTS, {.shuts_down = true}},
         {PG_UNFIT_BROKEN, GONE, {.lost = CONTROL}},
-        {PG_UNFIT_BROKEN, "the files of a tablespace are gone from \"/mnt\"", {.lost = "/mnt"}},
+        {PG_UNFIT_BROKEN, "the files of a tablespace are missing from \"/mnt\"", {.lost = "/mnt"}},
         {PG_UNFIT_BROKEN, "I/O error", {.disk_error = "I/O error"}},
         {PG_UNFIT_SILENT, SILENT, {.is_silent = true}},
-        {PG_UNFIT_SILENT, "a log-in and a commit do not come back",
+        {PG_UNFIT_SILENT, "a test login and commit do not complete",
          {.is_silent = true, .commits = true}},
         {PG_UNFIT_SILENT, NO_WAL, {.has_status = true, .wal_stood_ms = 3000}},
         {PG_UNFIT_BROKEN, "its error", {.is_damaged = true}},
         {PG_UNFIT_BROKEN, "its error", {.is_full = true}},
-        {PG_UNFIT_REFUSING, "nobody can log in: no fork", {.refusal = "no fork"}},
+        {PG_UNFIT_REFUSING, "all logins fail: no fork", {.refusal = "no fork"}},
     };
 
     (void)state;

@@ -68,7 +68,7 @@ static void test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine(vo
     scene.wish_count = 1;
     slot_plan_make(&scene, &plan);
     assert_int_equal(plan.count, 1);
-    assert_non_null(strstr(steps[0].why, "That is routine"));
+    assert_non_null(strstr(steps[0].why, "This is routine"));
 }
 
 static void test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause(void **state)

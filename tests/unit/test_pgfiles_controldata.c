@@ -187,13 +187,13 @@ static void test_what_is_missing_or_wrong_is_named(void **state)
         {"Database system identifier",                     "Kennung",                 "system identifier"         },
         {"7710179818768487421",                            "99999999999999999999999", "system identifier"         },
         {"7710179818768487421",                            "-1",                      "system identifier"         },
-        {"in archive recovery",                            "im Archiv",               "no state"                  },
+        {"in archive recovery",                            "im Archiv",               "no known cluster state"    },
         {"0/1511A88",                                      "0",                       "Latest checkpoint location"},
         {"0/3000000",                                      "x",                       "Minimum recovery"          },
         {"max_connections",                                "max_verbindungen",        "max_connections"           },
         {"Bytes per WAL segment:                16777216",
          "Bytes per WAL segment:                4294967296",                          "Bytes per WAL segment"     },
-        {"16777216",                                       "1",                       "impossible"                },
+        {"16777216",                                       "1",                       "invalid WAL sizes"         },
         {"Data page checksum version",                     "Pruefsumme",              "checksums"                 },
     };
 

@@ -12,7 +12,7 @@ static void test_notes_say_what_their_numbers_are(void **state)
         {{RAFT_NOTE_BECAME_FOLLOWER, 3, 0},  "became follower term=3"                         },
         {{RAFT_NOTE_GRANTED_VOTE, 4, 0xfff}, "grants a vote term=4 candidate=0000000000000fff"},
         {{RAFT_NOTE_AMNESIA, 5, 6},
-         "its store shows less than it has acknowledged seen_term=5 seen_index=6"             },
+         "its store is missing entries that it acknowledged seen_term=5 seen_index=6"         },
     };
 
     (void)state;
