@@ -261,8 +261,7 @@ static void test_a_removal_does_not_wait_for_a_primary_that_nobody_can_be(void *
     assert_reply(
         2, 7, 412,
         "a member can be removed only while there is a primary: `pgbatonctl list` shows why there "
-        "is "
-        "none");
+        "is none");
 }
 
 /* It was taken in, and its machine was lost before it said its name. */

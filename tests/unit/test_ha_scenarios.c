@@ -608,8 +608,7 @@ static void test_a_primary_from_before_is_waited_for_and_members_may_come(void *
     assert_string_equal(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
         "start the daemon of \"n1\", or stop its PostgreSQL: it may still accept writes, and "
-        "nothing "
-        "there can fence it");
+        "nothing there can fence it");
 }
 
 static bool first_revoke_is_decided(const struct lab *any)
