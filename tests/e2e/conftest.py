@@ -16,6 +16,7 @@ sys.path[:0] = sorted({str(path.parent) for path in pathlib.Path(__file__).paren
 pytest.register_assert_rewrite(
     *(path.stem for path in pathlib.Path(__file__).parent.glob("*/*_helpers.py")))
 
+import deaths  # noqa: E402
 import net  # noqa: E402
 from lab import BUILD, POSTGRES_PROGRAMS, BareLab, Lab  # noqa: E402
 
@@ -54,6 +55,13 @@ def pytest_sessionstart():
     signal.signal(signal.SIGTERM, lambda *_: pytest.exit("terminated"))
     # A background job ignores Ctrl-C, and the commands that tests interrupt would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+@pytest.fixture(autouse=True)
+def no_assertion_fails_in_a_daemon():
+    yield
+    if failed := deaths.take_assertions():
+        pytest.fail("\n".join(failed), pytrace=False)
 
 
 @pytest.fixture(scope="module")

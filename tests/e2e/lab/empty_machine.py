@@ -16,6 +16,7 @@ import time
 
 import yaml
 
+import deaths
 import net
 from host import BUILD, PATIENCE, POLL_SECONDS, SLOW_POLL_SECONDS, clean_environment
 
@@ -28,10 +29,16 @@ AS_THE_SERVICE = (
 SYSTEMCTL = f"""#!/bin/sh
 case "$*" in
 "enable --now"*pgbaton)
-    setsid {AS_THE_SERVICE} pgbaton /{SETTINGS} </dev/null >>/var/log/pgbaton 2>&1 &
-    echo $! >/run/pgbaton.pid
+    rm -f /run/pgbaton.status
+    (setsid sh -c '
+        setsid {AS_THE_SERVICE} pgbaton /{SETTINGS} >>/var/log/pgbaton 2>&1 &
+        echo $! >/run/pgbaton.pid
+        exec >&-
+        wait $!
+        echo $? >/run/pgbaton.status' </dev/null 2>/dev/null &) | cat
     ;;
 "stop pgbaton" | "disable --now pgbaton")
+    rm -f /run/pgbaton.status
     read -r pid </run/pgbaton.pid
     kill "$pid" && timeout 90 tail --pid="$pid" --sleep-interval=0.05 -f /dev/null
     ;;
@@ -53,7 +60,14 @@ class Machine:
             (folder / path).mkdir(parents=True)
             if path.endswith("postgresql"):
                 shutil.chown(folder / path, "postgres", "postgres")
+        deaths.watch(folder / "var/log/pgbaton", self.exit_status)
         self.boot()
+
+    def exit_status(self):
+        """That of the service's daemon, as Popen.poll() returns it."""
+        with contextlib.suppress(FileNotFoundError, ValueError):  # It is being written.
+            status = int((self.root / "run/pgbaton.status").read_text())
+            return 128 - status if status > 128 else status
 
     def boot(self):
         binds = "".join(f"mount --bind {self.root}/{path} /{path}; "
@@ -70,6 +84,7 @@ class Machine:
     def lose(self):
         """It burns. The same host gets a new machine."""
         self.cut_power()
+        deaths.forget(self.root)
         self.root.rename(tempfile.mkdtemp(".burnt", self.name, self.root.parent))
         return Machine(self.net, self.name, self.root, self.programs)
 
@@ -120,6 +135,7 @@ def empty_machines(names, starts_daemons=True):
         for machine in machines.values():
             if starts_daemons:
                 print(machine.name, machine.log())
+        deaths.forget(folder)
         network.close()
         net.remove_dir(folder)
 
@@ -137,7 +153,7 @@ def read_code(process):
 def wait_for(condition, what):
     """The first true value of `condition`. Each question starts programs, so they become rarer."""
     begun = time.monotonic()
-    while not (value := condition()):
+    while not (value := deaths.unless_dead(condition, what)):
         waited = time.monotonic() - begun
         assert waited < PATIENCE, f"no {what}"
         time.sleep(min(POLL_SECONDS + waited / 8, SLOW_POLL_SECONDS))

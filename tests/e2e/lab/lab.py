@@ -39,6 +39,7 @@ import psycopg2
 import psycopg2.errors
 import yaml
 
+import deaths
 import net
 import shipped
 from host import (BUILD, PATIENCE, POLL_SECONDS, POSTGRES_PROGRAMS, ROOT, SLOW_POLL_SECONDS,
@@ -378,6 +379,7 @@ class Lab:
 
     def close(self):
         Lab.current = None
+        deaths.forget(self.dir)
         self.net.close()
         for node in self.all_nodes():
             if node.daemon is not None:
@@ -421,6 +423,7 @@ class Lab:
                     stdout=open(node.log, "a"),
                     stderr=subprocess.STDOUT,
                 )
+                deaths.watch(node.log, node.daemon.poll)
 
     def boot(self, *names):
         """Starts daemons that were stopped, as after a boot of their machines."""
@@ -719,7 +722,7 @@ class Lab:
         But a condition that calls primary() also checks that there are not two, and keeps its pace.
         """
         begun, checks = time.monotonic(), self.primary_checks
-        while not (value := condition()):
+        while not (value := deaths.unless_dead(condition, what)):
             waited = time.monotonic() - begun
             if waited > PATIENCE:
                 raise AssertionError(f"waited in vain for {what}; members: {self.members()}")
@@ -730,7 +733,7 @@ class Lab:
     def wait_while(self, condition, seconds, what):
         """The condition must hold all the time."""
         end = time.monotonic() + seconds
-        while time.monotonic() < end:
+        while not deaths.unless_dead(lambda: time.monotonic() >= end, what):
             assert condition(), f"{what}; members: {self.members()}"
             time.sleep(POLL_SECONDS)
 
