@@ -115,7 +115,7 @@ static const struct monitor table[] = {
     {.run = tablespaces_watch, .forget = tablespaces_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = checkpoint_after_promotion},
     {.run = checkpoint_watch, .forget = checkpoint_forget},
-    {.run = promote_archive_skipped, .waits = BUSY},
+    {.run = promote_archive_skipped, .waits = IN_HASTE | BUSY},
     {.run = slots_tend},
     {.run = logical_tend, .forget = logical_forget},
     {.run = sync_watch},

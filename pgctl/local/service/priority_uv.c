@@ -5,6 +5,8 @@
  */
 #include "pgctl/local/service/priority_uv.h"
 
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/time.h"
@@ -23,6 +25,8 @@ LOCAL_STATE(priority);
 #define AGAIN_MS  120
 
 #define LOOK_MANY_MS 15 /* A census of thousands of sessions takes a millisecond. */
+/* Once WAL flows, commits wait no longer, and quick looks would only slow down the logins. */
+#define LOOK_LATE_MS 50
 
 /* Anybody can pass for a WAL sender, and many of them would take the processor from the daemon. */
 #define STREAMS_MAX 4
@@ -109,19 +113,24 @@ static void on_look(uv_timer_t *timer)
     struct local *local = timer->data;
     const bool is_over = time_since(clock_boot_ms(), local->priority->since_ms) >= RAISED_MS;
     const struct census *census = children_census(local, 0);
+    uint64_t next_ms =
+        census == NULL || census->session_count > CHILDREN_FEW ? LOOK_MANY_MS : LOOK_MS;
 
     for (uint32_t i = 0; census != NULL && i < census->other_count && i < NEWEST; i++) {
         const struct census_child *child = &census->others[census->other_count - 1 - i];
 
-        if (local->priority->streams < STREAMS_MAX &&
-            proc_title_is_stream(child->title, local->pg.replication.username) &&
-            priority_raise(child->pid)) {
+        if (!proc_title_is_stream(child->title, local->pg.replication.username)) {
+            continue;
+        }
+        if (local->priority->streams < STREAMS_MAX && priority_raise(child->pid)) {
             local->priority->streams++;
         }
+        if (child->pid != local->start.stale_receiver &&
+            strstr(child->title, " streaming ") != NULL) {
+            next_ms = LOOK_LATE_MS;
+        }
     }
-    start_timer(
-        local, is_over ? on_over : on_look,
-        census == NULL || census->session_count > CHILDREN_FEW ? LOOK_MANY_MS : LOOK_MS);
+    start_timer(local, is_over ? on_over : on_look, next_ms);
 }
 
 /* Only the server says which pid our session has. */
