@@ -78,7 +78,7 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--append", action="store_true",
                         help="add the runs to the results of the last call")
     parser.add_argument("--report", action="store_true",
-                        help="only write the pages anew, from the results of the last call")
+                        help="only write the pages again, from the results of the last call")
     options = parser.parse_args(words)
     for name in ("runs", "other_runs", "cap", "minutes"):
         if (value := getattr(options, name)) is not None and value < 1:

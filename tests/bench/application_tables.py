@@ -90,7 +90,7 @@ def times_table(results: Result) -> str:
             refused = (str(total(each, "failed logins")) if good(each) else "-" for each in runs)
             rows.append([*titles(case), " / ".join(counts),
                          *(seconds(each, results["cap"]) for each in runs), " / ".join(refused)])
-    head = ["fault", "way", "client", "runs",
+    head = ["fault", "method", "client", "runs",
             *(f"{system['title']}: seconds" for system in systems.values()),
             "failed logins, in the same order"]
     return str(report.table(head, rows)) if rows else ""
@@ -112,18 +112,17 @@ def cluster_table(results: Result) -> str:
 
 
 def readme_table(results: Result) -> str:
-    """The medians alone, in the order of the drivers."""
-    def cell(system: str, cases: list[Case]) -> str:
-        found = [median(runs_of(results, system, case)) for case in cases]
-        return ", ".join(f"over {results['cap']} s" if each == math.inf else f"{each:.1f} s"
-                         for each in found if not math.isnan(each)) or "not measured"
+    """The medians of one client."""
+    def cell(system: str, case: Case) -> str:
+        found = median(runs_of(results, system, case))
+        if math.isnan(found):
+            return "not measured"
+        return f"over {results['cap']} s" if found == math.inf else f"{found:.1f} s"
 
-    shown = [case for case in measured_cases(results) if case.fault not in (FLOOR, PATCH_DAY)]
-    rows = []
-    for names, group in itertools.groupby(shown, lambda case: titles(case)[:2]):
-        cases = list(group)
-        rows.append([*names, cell(OURS, cases), cell(PATRONI, cases)])
-    head = ["for the README", "way", "pgbaton", "Patroni and etcd"]
+    rows = [[*titles(case)[:2], cell(OURS, case), cell(PATRONI, case)]
+            for case in measured_cases(results)
+            if case.fault not in (FLOOR, PATCH_DAY) and case.driver == "psycopg"]
+    head = ["for the README", "method", "pgbaton", "Patroni and etcd"]
     return str(report.table(head, rows)) if rows else ""
 
 
@@ -156,7 +155,7 @@ def aims_table(results: Result) -> str:
                 f"{above:.2f}" if math.isfinite(above) else "-",
                 share(results, case, PATRONI), share(results, case, RELEASE),
                 f"{total(runs, 'errors')} / {total(runs, 'open')}"])
-    head = ["fault", "way", "client", "the floor, seconds", "above the floor, seconds",
+    head = ["fault", "method", "client", "the floor, seconds", "above the floor, seconds",
             f"share of Patroni's time; aim {SHARES[PATRONI]}, or {ABOVE_FLOOR} s above the floor",
             f"share of the last release's time; aim {SHARES[RELEASE]}", "errors / open"]
     return str(report.table(head, rows)) if rows else ""
@@ -167,7 +166,7 @@ def logins_row(results: Result) -> list[str]:
              if case.fault == "switchover" and case.way in DIRECT_WAYS]
     found = [[run for case in cases for run in good(runs_of(results, system, case))]
              for system in (OURS, RELEASE)]
-    return ["failed logins in all switchovers, on both ways", "none",
+    return ["failed logins in all switchovers, by both methods", "none",
             *(str(total(runs, "failed logins")) if runs else "-" for runs in found),
             verdict(total(found[0], "failed logins") == 0) if found[0] else "-"]
 

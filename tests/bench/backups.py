@@ -141,7 +141,7 @@ class Round:
         found[SETUP] = self.set_up_a_copy(moment)
         lines: dict[str, float] = {}
         found[WHOLE] = timed(self.host, *restore, "--force", lines=lines)
-        found[SERVES] = lines["The primary serves these data"], found[WHOLE][1]
+        found[SERVES] = lines["The primary is running with these data"], found[WHOLE][1]
         assert self.cluster.sql(None, COUNT) == [(self.rows,)], "the cluster has other rows"
         timed(self.host, "pgbatonctl", "restore", "--done", "--force")
         scenarios.wait_for(self.cluster.is_whole, DEADLINE, "the replicas", poll_seconds=1)

@@ -88,7 +88,7 @@ def arguments():
     parser.add_argument("--patroni-budget", type=int, help="seconds for the scenarios of each "
                         f"setting of Patroni (default {PATRONI_BUDGET_PER_RUN} for each run)")
     parser.add_argument("--report", action="store_true",
-                        help="only write the page anew, from the results in build/bench")
+                        help="only write the page again, from the results in build/bench")
     options = parser.parse_args()
     known = large if options.production else small
     for name in options.only:

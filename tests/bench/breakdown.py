@@ -12,7 +12,8 @@ DAEMON_LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d),(\d{3}) \w+: (.*)")
 POSTGRES_LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)\.(\d{3}) UTC \[\d+\] .*?[A-Z]+:\s+(.*)")
 EPOCH = re.compile(r"epoch (\d+): (.*)")
 
-# (name, pattern, must it be about a newer epoch)
+# (name, pattern, must it be about a newer epoch). The tables compare only the steps that
+# PostgreSQL logs, and "death seen", with those of the last release.
 STEPS = [
     ("death seen", r"PostgreSQL is gone|PostgreSQL died", False),
     ("PostgreSQL is told to stop", r"received (fast|immediate) shutdown request", False),
@@ -21,11 +22,11 @@ STEPS = [
     ("PostgreSQL fenced", r"pgbaton-guard: phase=idle was=(killing|fencing)", False),
     ("end of its WAL known", r'action="stop" done', False),
     ("last WAL fetched", r'action="fetch" done', False),
-    ("revoking", r"revoking the grant:", True),
-    ("first pledge", r"pledged:", True),
+    ("revoking", r"revoking the primary role:", True),
+    ("first pledge", r"reported WAL position:", True),
     ("chosen", r"chose the next primary:|handing over:", True),
-    ("granted", r"new grant:|handed over:", True),
-    ("lease runs", r"lease runs:", True),
+    ("granted", r"primary role assigned:|handed over:", True),
+    ("lease runs", r"lease acquired:", True),
     ("promotion begun", r"action: (promote|start as primary):", True),
     ("PostgreSQL starts", r"starting PostgreSQL", False),
     ("PostgreSQL recovers", r"received promote request|automatic recovery in progress", False),

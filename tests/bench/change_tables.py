@@ -55,7 +55,7 @@ def gap_table(results: Result) -> str:
                 FAULTS[case.fault].title, WAYS[case.way], DRIVERS[case.driver],
                 *map(report.median_and_range, (*found.values(), plain)),
                 f"{aim:.2f}, {verdict(median(found[OURS]) <= aim)}"])
-    head = ["seconds from the last commit to the first", "way", "client",
+    head = ["seconds from the last commit to the first", "method", "client",
             *(system["title"] for system in systems.values()), "plain PostgreSQL",
             f"aim: {GAP_SECONDS}, or {GAP_FLOORS} times plain PostgreSQL"]
     return str(report.table(head, rows)) if rows else ""
@@ -102,7 +102,7 @@ def storm_table(results: Result) -> str:
                     *(report.median_and_range(gaps(runs)) for runs in (calm, storm)),
                     f"{ratio:.1f}" + (f", {verdict(ratio <= STORM_GAPS)}" if name == OURS else ""),
                     f"{sum(run['alone'] for run in storm)} of {len(storm)}"])
-    head = ["seconds to the first commit in a switchover", "way", "one login", "1,000 logins",
+    head = ["seconds to the first commit in a switchover", "method", "one login", "1,000 logins",
             f"ratio; aim {STORM_GAPS}", "storms in which it committed alone"]
     return str(report.table(head, rows)) if rows else ""
 

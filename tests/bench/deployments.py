@@ -35,7 +35,7 @@ SHIPPED = "those of `setup --vip ADDRESS --tls --backup DIR --tune`, with quorum
 BARE = "those of `setup --vip ADDRESS`, with quorum"
 
 WAYS = {
-    "address": "floating address",
+    "address": "virtual IP",
     "haproxy": "HAProxy",
     "pgbouncer": "PgBouncer",
     "pgbouncer-primary": "PgBouncer of the primary",

@@ -43,11 +43,11 @@ CAP = 40  # After the event. A session that is not back by then counts as lost.
 STEP = 240  # For the start of a cluster, and for a run with its repair.
 
 WAYS = {
-    "address": "floating address",
+    "address": "virtual IP",
     "haproxy": "HAProxy",
     "hosts": "several hosts",
     "pgbouncer": "PgBouncer, by the list of hosts",
-    "pgbouncer-address": "PgBouncer, at the floating address",
+    "pgbouncer-address": "PgBouncer, at the virtual IP",
 }
 
 
@@ -114,7 +114,7 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--minutes", type=int, default=MINUTES,
                         help=f"no run begins later (default {MINUTES})")
     parser.add_argument("--report", action="store_true",
-                        help="only write the page anew, from the results of the last call")
+                        help="only write the page again, from the results of the last call")
     options = parser.parse_args(words)
     for name in ("runs", "minutes"):
         if getattr(options, name) < 1:

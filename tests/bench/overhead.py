@@ -1,4 +1,4 @@
-"""What sessions at the floating address, and the checks of HAProxy, add to the daemons."""
+"""What sessions at the virtual IP, and the checks of HAProxy, add to the daemons."""
 
 import base64
 import collections

@@ -111,7 +111,7 @@ class ShippedLab(QuorumLab):
     """The cluster of the quick start, with the same buffers as the others."""
 
     is_shipped = True
-    settings_text = "those of the quick start: quorum, a floating address, TLS and backups"
+    settings_text = "those of the quick start: quorum, a virtual IP, TLS and backups"
 
     def __init__(self, daemon=(str(lab.BUILD / "pgbaton"),)):
         super().__init__(daemon)
