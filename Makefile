@@ -357,7 +357,7 @@ site:
 	@$(call install_packages,site)
 	@docs/site/build.sh build/site
 
-# Measure downtime and resource use, for docs/dev/measurements.md: make bench BENCH="--runs 3 --with-patroni".
+# Measure downtime and resource use, for docs/dev/benchmark.md: make bench BENCH="--runs 3 --with-patroni".
 bench:
 	@$(MAKE) --no-print-directory deps
 	@$(call install_packages,bench)

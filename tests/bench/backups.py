@@ -2,7 +2,7 @@
 
 Both work on the same shipped cluster and repository, and each restores its own backup. Restores
 from S3 follow; see from_s3.py. A call without --gigabytes and --wal writes the tables of
-docs/dev/measurements.md. The results go to build/bench/backups.json.
+docs/dev/benchmark.md. The results go to build/bench/backups.json.
 """
 
 import argparse

@@ -1,8 +1,8 @@
-"""Measures a cluster; see docs/dev/measurements.md for what, and `--help`.
+"""Measures a cluster; see docs/dev/benchmark.md for what, and `--help`.
 
 Everything goes to build/bench/results.json as it is found, what the nodes logged during each run
-to build/bench/logs; a whole run also writes the table of docs/dev/measurements.md, and all its
-figures to build/bench/details.md. A scenario that fails is part of the result.
+to build/bench/logs; a whole run also writes all its figures to build/bench/details.md.
+A scenario that fails is part of the result.
 
 With --production it measures the conditions of a large server instead; see production.py.
 With --application it measures what real drivers and pools see; see `--application --help`.
@@ -48,7 +48,7 @@ import systems  # noqa: E402
 import tls_cost  # noqa: E402
 
 OUT = lab.ROOT / "build/bench"
-PAGE = lab.ROOT / "docs/dev/measurements.md"
+PAGE = lab.ROOT / "docs/dev/benchmark.md"
 USERS_PAGE = lab.ROOT / "docs/performance.md"
 CLIENTS_PAGE = lab.ROOT / "docs/clients.md"
 IDLE = "idle"
@@ -76,7 +76,7 @@ def arguments():
                         help=f"the same for {systems.RELEASE}, which is built for it")
     parser.add_argument("--patroni-runs", type=int, default=3, help="(default 3)")
     parser.add_argument("--only", nargs="+", metavar="SCENARIO", default=[],
-                        help="only these, without floor and figures; the page stays as it is. "
+                        help="only these, without floor and figures; no report is written. "
                         f"They are {', '.join(small)}; with --production {', '.join(large)}")
     parser.add_argument("--gigabytes", nargs="+", type=float, default=[1.0], metavar="SIZE",
                         help=f"of the database for the scenario {diverged.NAME} (default 1); "
@@ -88,7 +88,7 @@ def arguments():
     parser.add_argument("--patroni-budget", type=int, help="seconds for the scenarios of each "
                         f"setting of Patroni (default {PATRONI_BUDGET_PER_RUN} for each run)")
     parser.add_argument("--report", action="store_true",
-                        help="only write the page again, from the results in build/bench")
+                        help="only write the report again, from the results in build/bench")
     options = parser.parse_args()
     known = large if options.production else small
     for name in options.only:
@@ -211,7 +211,6 @@ def failures(results):
 
 def publish(results):
     (OUT / "details.md").write_text(report.details(results))
-    report.update(PAGE, results)
 
 
 def at_production_size(options):

@@ -1,4 +1,4 @@
-"""The conditions of a large server, scaled down. docs/dev/measurements.md describes them."""
+"""The conditions of a large server, scaled down. docs/dev/benchmark.md describes them."""
 
 import contextlib
 import dataclasses

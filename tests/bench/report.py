@@ -1,4 +1,4 @@
-"""The results as tables: one for docs/dev/measurements.md, and all of them for developers."""
+"""The results as tables: a summary, and all of them for build/bench/details.md."""
 
 import statistics
 
@@ -6,10 +6,6 @@ import breakdown
 import client
 import figures
 import scenarios
-
-# The page is written by hand, except for what stands between these lines.
-BEGIN = "<!-- `make bench` writes from here. -->\n"
-END = "<!-- `make bench` writes to here. -->\n"
 
 TITLES = {scenario.name: scenario.title for scenario in scenarios.SCENARIOS}
 BY_NAME = {scenario.name: scenario for scenario in scenarios.SCENARIOS}
@@ -257,7 +253,7 @@ def machine_text(results):
 
 
 METHOD = f"""\
-docs/dev/measurements.md has the method. Times are in seconds, min / median / max, unless a table
+docs/dev/benchmark.md has the method. Times are in seconds, min / median / max, unless a table
 says otherwise.
 
 - *Any host* tries all hosts at the same time and shows what the cluster itself needs. It gives up a
@@ -282,13 +278,6 @@ def replace(path, begin, end, text):
     before, rest = path.read_text().split(begin)
     _, after = rest.split(end)
     path.write_text(f"{before}{begin}\n{text}\n{end}{after}")
-
-
-def update(path, results):
-    """Writes the table of the page anew, with the machine on which it was measured."""
-    failed = ", ".join(f"`{what}` of `{name}`" for name, what, _ in results["failures"])
-    failures = f"- These runs gave no figure: {failed}.\n" if failed else ""
-    replace(path, BEGIN, END, f"{summary(results)}\n{machine_text(results)}{failures}")
 
 
 def details(results):
