@@ -216,7 +216,8 @@ def test_the_rpm_package_replaces_only_the_daemon(tmp_path):
                          SECONDS, "primary")
         daemon, server = machine.service("MainPID"), machine.run("pgrep", "-o", "postgres$")
         since = machine.service("StatusText")
-        assert "A new daemon runs" in machine.run("rpm", "--upgrade", "--nodeps", "--force", path)
+        said = machine.run("rpm", "--upgrade", "--nodeps", "--force", path)
+        assert "A new daemon is running" in said
         assert machine.service("MainPID") == daemon and machine.service("StatusText") != since
         assert machine.run("pgrep", "-o", "postgres$") == server
         machine.run("rpm", "--erase", "pgbaton")

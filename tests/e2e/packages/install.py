@@ -189,7 +189,7 @@ def test_an_upgrade_costs_no_failover_and_no_error_that_a_client_sees(cluster, t
     servers = {name: postmaster(machine) for name, machine in cluster.machines.items()}
     with clients(cluster, tmp_path):
         for name in sorted(NAMES, key=lambda name: name == primary):
-            assert "A new daemon runs" in install(cluster[name], find_package(PACKAGES))
+            assert "A new daemon is running" in install(cluster[name], find_package(PACKAGES))
             daemon = cluster[name].service("MainPID")
             cluster[name].run("test", f"/proc/{daemon}/exe", "-ef", "/usr/bin/pgbaton")
             cluster.wait_until_healthy()
@@ -231,7 +231,7 @@ def test_the_next_upgrade_and_restart_daemon_leave_no_warning_in_the_journal(clu
             for command in (["dpkg", "--install", package], ["pgbatonctl", "restart-daemon"]):
                 since = machine.service("StatusText")
                 said = machine.run(*command)
-                assert "A new daemon runs" in said and "are expected" not in said, said
+                assert "A new daemon is running" in said and "are expected" not in said, said
                 assert machine.service("StatusText") != since
                 machine.run("test", f"/proc/{daemon}/exe", "-ef", "/usr/bin/pgbaton")
                 cluster.wait_until_healthy()

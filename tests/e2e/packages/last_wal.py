@@ -51,8 +51,9 @@ def node_with_backups(tmp_path_factory):
         machine.run("chmod", "755", "/usr/bin/pgbackrest")
         machine.run("pgbatonctl", "setup", f"n1={cluster.net.addresses['n1']}", "--tls",
                     "--backup", "/srv/backup")
-        machine.wait_for(lambda: "Restores work" in machine.run("pgbatonctl", "list", ok=None),
-                         SECONDS, "backup")
+        machine.wait_for(
+            lambda: "You can restore to any time" in machine.run("pgbatonctl", "list", ok=None),
+            SECONDS, "backup")
         yield cluster
 
 

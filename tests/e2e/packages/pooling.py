@@ -208,14 +208,14 @@ def begin(site):
 def test_a_check_and_bad_input_change_nothing(site):
     node = site.replica()
     before = site.state(node)
-    assert "have passed" in pgbouncer(node, "enable", "--check")
+    assert "checks passed" in pgbouncer(node, "enable", "--check")
     assert "Nothing was changed" in pgbouncer(node, "disable")
     assert "Usage" in pgbouncer(node, "enable", "now", ok=2)
     assert "sudo" in node.run("runuser", "-u", "postgres", "pgbatonctl", "pgbouncer", "enable",
                               ok=1)
     for path, text, words in (
-            ("/etc/pgbouncer/pgbouncer.ini", "[databases]\nmine = port=5432\n", "of yours"),
-            ("/usr/sbin/pgbouncer", "#!/bin/sh\necho PgBouncer 1.18.0\n", "needs 1.24")):
+            ("/etc/pgbouncer/pgbouncer.ini", "[databases]\nmine = port=5432\n", "your own"),
+            ("/usr/sbin/pgbouncer", "#!/bin/sh\necho PgBouncer 1.18.0\n", "requires 1.24")):
         node.run("sh", "-ec", "mv $0 /srv/kept; cat >$0; chmod 755 $0", path, typed=text)
         said = pgbouncer(node, "enable", ok=1)
         node.run("mv", "/srv/kept", path)
@@ -354,7 +354,7 @@ def test_port_6432_admits_nobody_whom_5432_refuses(site, lines, is_exact):
             assert pooled == direct if is_exact else pooled <= direct
         if not is_exact:
             site.wait(lambda: "pooler_rule_rejects" in check(site["n1"]), "finding")
-            assert "cannot follow" in pgbouncer(site["n1"], "enable", "--check")
+            assert "does not support" in pgbouncer(site["n1"], "enable", "--check")
 
 
 def test_samenet_means_the_networks_of_the_primary(site):
@@ -532,7 +532,7 @@ def test_a_cut_from_the_primary_closes_the_port_whatever_the_user_has_set(site, 
         site.net.cut_port(primary.name, node.name, port)
     try:
         site.await_closing(node.name, "could not reach the leader")
-        site.wait(lambda: "has closed its port" in primary.run("pgbatonctl", "list", ok=None),
+        site.wait(lambda: "closed its port" in primary.run("pgbatonctl", "list", ok=None),
                   "word in `list`")
     finally:
         site.net.heal()

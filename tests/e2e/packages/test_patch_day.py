@@ -239,7 +239,7 @@ def test_the_play_leaves_a_primary_alone_that_builds_an_index_for_too_long(site)
         *one_server.AS_POSTGRES, *one_server.PSQL, "shop",
         "-c", "CREATE INDEX CONCURRENTLY ON slow (slowly(seconds))")
     try:
-        wait_for(lambda: "long work" in site.machines[primary].run(
+        wait_for(lambda: "long-running work on" in site.machines[primary].run(
             "pgbatonctl", "ok-to-stop", ok=None), "the build")
         with site.changes_of_primary(0):
             said = site.play("-e", "pgbaton_defer_seconds=1", "-e", "pgbaton_reboot=always",

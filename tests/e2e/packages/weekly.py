@@ -43,7 +43,7 @@ def node_with_backups(tmp_path_factory):
         write(machine, f"/etc/systemd/system/{SERVICE}.d/options.conf", '[Service]\nEnvironment='
               '"OPTIONS=--one-replica --sql /srv/checks.sql --scratch /srv/scratch"\n')
         machine.run("systemctl", "daemon-reload")
-        wait_for_line(machine, "Restores work")
+        wait_for_line(machine, "You can restore to any time")
         yield machine
 
 
@@ -58,7 +58,7 @@ def test_the_timer_is_off_until_it_is_enabled(machine):
 def test_the_service_passes_in_its_sandbox(machine):
     write(machine, "/srv/checks.sql", "SELECT true")
     machine.run("systemctl", "start", SERVICE)
-    wait_for_line(machine, "A restore test last passed")
+    wait_for_line(machine, "The last successful restore test")
     assert "Warning" not in machine.run("journalctl", "-u", SERVICE)
 
 

@@ -75,7 +75,7 @@ def test_two_nodes_get_a_witness_and_keep_what_their_files_do_not_say():
         assert "Add --witness NAME=ADDRESS" in lab["n1"].run(*adopt, status=1)
         lab["n1"].shell(f"mv {PGPASS} {PGPASS}.away")
         said = lab["n1"].run(*adopt, *witness, status=1)
-        assert "could not follow n2" in said and "no password supplied" in said
+        assert "would not be able to replicate from n2" in said and "no password supplied" in said
         assert not lab["n1"].path(SETTINGS).exists() and "pause" not in lab.rest("n1", "/config")[1]
         lab["n1"].shell(f"mv {PGPASS}.away {PGPASS}")
 
@@ -111,10 +111,11 @@ def test_a_diverged_primary_is_copied_if_the_superuser_may_not_come_over_the_net
         for name in lab.nodes:
             layouts.Debian().configure(lab[name])
         lab.start_patroni()
-        assert all("a former primary here is copied anew" in said for said in lab.adopt().values())
+        assert all("a former primary on this node is cloned again" in said
+                   for said in lab.adopt().values())
         lab["n1"].run("pgbatonctl", "edit-config", "-s", "ttl=6", "--force")
         old = diverge_and_fail_over(lab)
-        assert "pg_rewind may not log in" in (lab[old].root / "pgbaton.log").read_text()
+        assert "pg_rewind cannot log in" in (lab[old].root / "pgbaton.log").read_text()
 
 
 @pytest.mark.long
@@ -168,11 +169,12 @@ def test_patroni_goes_on_if_it_cannot_be_stopped():
         assert "on_start uses sudo" in lab["n1"].run(*adopt, status=1)
         (lab["n1"].root / "patroni.pid").unlink()  # Its service is another one than it seems.
         said = lab["n1"].run(*adopt, "--force", status=1)
-        assert "still runs" in said and "Patroni goes on as before" in said
+        assert "is still running" in said and "Patroni continues as before" in said
         lab.wait_for(lambda: "pause" not in lab.rest("n1", "/config")[1], "end of the pause")
         settings = yaml.safe_load(lab["n1"].path(SETTINGS).read_text())
         assert settings["bootstrap"]["dcs"]["ttl"] == lab.rest("n1", "/config")[1]["ttl"]
 
         # The data are Patroni's, and stay.
-        assert "No data directory" in lab["n1"].run("pgbatonctl", "setup", "--undo", "--force")
+        said = lab["n1"].run("pgbatonctl", "setup", "--undo", "--force")
+        assert "No PostgreSQL data directory" in said
         assert not lab["n1"].path(SETTINGS).exists() and lab.primary() == "n1"

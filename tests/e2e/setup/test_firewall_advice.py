@@ -127,7 +127,8 @@ def test_the_printed_commands_make_a_cluster_and_admit_only_its_nodes(machines):
                         " ".join(f"{name}={at[name]}" for name in ("n1", "n2", "w3")))
     join = f"pgbatonctl join {at['n1']}"
     refusal = shell(n2, join, 1, CODE)
-    assert "No route to host; firewalld there" in refusal and "run this there" in refusal
+    assert "No route to host; that machine may be down, or its firewalld" in refusal
+    assert "run the following there" in refusal
     assert len(commands(refusal)) == 2 and all(
         f"address={at['n2']} port port=2223 " in line for line in commands(refusal))
 
@@ -179,7 +180,7 @@ def test_a_firewall_that_is_open_off_or_broken_fails_no_command(machines):
         return said
 
     said = advice()
-    assert "Each other node" in said
+    assert "Every other node" in said
     paste(n1, said)
     assert rules(n1) == {"n2": NODE_PORTS} and "firewall" not in advice()
     shell(n1, "touch /etc/broken")

@@ -87,14 +87,14 @@ def test_check_tells_the_truth_and_a_node_takes_over_when_two_are_lost():
             succeed(machine, manual.here("pgbatonctl join 10.0.0.1"), code)
         finish(setup)
         old, replica, *left = wait_until_whole(machines)
-        assert "sync_count_low" not in check("2 may be lost\n")
+        assert "sync_count_low" not in check("2 may fail\n")
 
         succeed(old, f"pgbatonctl edit-config --force -s {COUNT}=null")  # As older releases began.
-        said = check("2 may be lost one after the other, but not at once")
+        said = check("2 may fail one after the other, but not at the same time")
         succeed(old, re.search(r"`(.+)` \[sync_count_low", said)[1], "y\n")
         wait_for(lambda: "ANY 2" in sql(old, "SHOW synchronous_standby_names", "postgres"), "ANY 2")
         sql(old, "CREATE TABLE t AS SELECT 42", "postgres")
-        check("2 may be lost\n")
+        check("2 may fail\n")
         old.cut_power()
         replica.cut_power()
         assert sql(one_server.wait_for_role(left, "Leader"), "TABLE t", "postgres") == "42"

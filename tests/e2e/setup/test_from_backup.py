@@ -96,33 +96,33 @@ def test_bad_input_is_named_and_a_check_changes_nothing(world):
     for line, reason in (
         (LOST.replace("--lost", ""), "either --lost"),
         (f"{LOST} --copy", "either --lost"),
-        (LOST.replace("--lost", "--copy"), "a name of its own"),
-        (f"{LOST} --stanza other", 'no stanza "other". Give one of these as --stanza: ha\n'),
-        (f"{LOST} --postgresql 12", "the backup is one of PostgreSQL"),
-        (f"{LOST} --to 2001-01-01T00:00Z", "do not reach back"),
+        (LOST.replace("--lost", "--copy"), "needs its own name"),
+        (f"{LOST} --stanza other", 'no stanza "other". Specify one of these with --stanza: ha\n'),
+        (f"{LOST} --postgresql 12", "the backup is from PostgreSQL"),
+        (f"{LOST} --to 2001-01-01T00:00Z", "do not go back"),
         (f"{LOST} --to {world.after_last_commit}", "not reach that time. It has commits up to"),
-        (f"{LOST} --timeline x", "give a number"),
+        (f"{LOST} --timeline x", "specify a positive integer"),
         (f"{LOST} --timeline 9", "timeline 9"),
-        (f"{LOST} --data-dir /etc", "has files already"),
-        (f"{LOST} --data-dir data", "begins with /"),
-        (f"{LOST} --backup /srv/bakup", 'no directory "/srv/bakup"'),
+        (f"{LOST} --data-dir /etc", "is not empty"),
+        (f"{LOST} --data-dir data", "specify an absolute path"),
+        (f"{LOST} --backup /srv/bakup", 'cannot find the backup directory "/srv/bakup"'),
     ):
         refuse(machine, f"{line} --check", reason)
-    refuse(machine, LOST.replace("--from-backup", "--backup"), "only together with --from-backup")
-    refuse(machine, LOST, "WAL last arrived in the stanza ha at 2", stdin="n\n")
+    refuse(machine, LOST.replace("--from-backup", "--backup"), "only with --from-backup")
+    refuse(machine, LOST, "WAL last arrived in stanza ha at 2", stdin="n\n")
     assert "nothing was changed" in succeed(machine, f"{LOST} --check")
     assert (files(machine.root), files(world.repository.path)) == before
 
     [segment] = world.repository.path.glob(f"archive/*/*/*/{world.segment}-*")
     away = segment.rename(machine.root / "segment")
     try:
-        refuse(machine, f"{LOST} --check", f"a gap begins with the segment {world.segment}")
+        refuse(machine, f"{LOST} --check", f"a gap that starts at segment {world.segment}")
     finally:
         away.rename(segment)
     succeed(machine, f"mount -t tmpfs -o size=8m tmpfs {HOME}")
     refuse(machine, f"{LOST} --check", f'a tablespace in "{SPACE}"')
     as_postgres(machine, "mkdir", SPACE)
-    refuse(machine, f"{LOST} --check", "has room for 8 MB")
+    refuse(machine, f"{LOST} --check", "has only 8 MB free")
     succeed(machine, f"mount -t tmpfs tmpfs {POSTGRES_PROGRAMS}")
     refuse(machine, f"{LOST} --check", "install")
 
@@ -134,7 +134,7 @@ def test_a_time_long_after_the_last_wal_is_refused_before_any_recovery(world):
         for path, seconds in times.items():
             os.utime(path, (seconds - 3600, seconds - 3600))
         line = f"{COPY} --to {world.moment}"
-        assert "Restoring" not in refuse(machine, line, "because its last WAL arrived at 2")
+        assert "Restoring" not in refuse(machine, line, "that time: its last WAL arrived at 2")
         succeed(machine, f"{line} --check --force")
     finally:
         for path, seconds in times.items():
@@ -168,7 +168,7 @@ def test_an_interrupted_check_leaves_nothing_or_the_next_run_names_it(world, num
         machine.cut_power()
         machine.boot()
         shipped.prepare_machine(machine)
-        said = refuse(machine, COPY, f'another --check uses "{HOME}/pgbaton-check"')
+        said = refuse(machine, COPY, f'another --check is using "{HOME}/pgbaton-check"')
         as_postgres(machine, "sh", "-c", said.split("run as postgres: ")[1].splitlines()[0])
     assert files(machine.root) == before
 
@@ -205,7 +205,7 @@ def test_a_check_names_each_missing_locale_extension_and_library(world):
     before = files(machine.root)
     said = refuse(machine, line, "install that first")
     for words in ('"german" has the locale "de_DE.utf8"', 'the locale "sv_SE.utf8"',
-                  'the extension "hstore"', "a tablespace is newer than the backup"):
+                  'the extension "hstore"', "a tablespace was created after the backup"):
         assert words in said, said
     version = as_postgres(machine, POSTGRES_PROGRAMS / "pg_config", "--version")
     assert '"rare"' in said or version < "PostgreSQL 15", said
@@ -218,7 +218,7 @@ def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
     line = f"{COPY} --to {world.moment} --ttl 9"
     said = refuse(machine, line.replace("--tls", ""), "so add --tls")
     assert "The role pgbaton of the old cluster has no password" in said
-    refuse(machine, COPY, "is unfinished here")
+    refuse(machine, COPY, "did not finish on this machine")
     assert "Restoring the backup" not in succeed(machine, line)
     await_primary(machine)
     assert "was missing" not in (machine.root / "var/log/pgbaton").read_text()
@@ -227,12 +227,12 @@ def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
     assert_parameters(machine)
     assert not {"slots", "auto_backup"} & set(config(machine)) and config(machine)["ttl"] == 9
     status, said = machine.run(*COPY.split())
-    assert status == 1 and "is not what this command asks for" in said, said
+    assert status == 1 and "differs from what this command requests" in said, said
     sql(machine, "INSERT INTO t VALUES (9)", "SELECT pg_switch_wal()")
     assert sql(machine, "SELECT rolname FROM pg_authid WHERE rolname ~ 'pgbaton'"
                         " AND rolpassword IS NOT NULL") == "pgbaton_replicator"
     assert f"tablespace in {SPACE} stays" in succeed(machine, "pgbatonctl setup --undo --force")
-    refuse(machine, COPY, "Move any files there aside")
+    refuse(machine, COPY, "Move any files in it aside")
     assert files(world.repository.path) == before
 
 
@@ -243,7 +243,7 @@ def test_a_newer_stanza_of_the_same_database_makes_the_user_choose(world):
                                       " cp -a archive/ha archive/b; cp -a backup/ha backup/b")
     ours, theirs = (sorted(machine.root.glob(f"{HOME[1:]}/both/archive/{name}/*/*/*-*"))
                     for name in ("ha", "b"))
-    asks, refuses = "WAL last arrived in the stanza ha", "as ha, with newer WAL: b. "
+    asks, refuses = "WAL last arrived in stanza ha", "as ha, with newer WAL: b. "
     refuse(machine, line, asks, "n\n")
     away = ours[-1].rename(machine.root / "segment")
     refuse(machine, f"{line} --force", refuses)
@@ -262,7 +262,7 @@ def test_a_killed_run_goes_on_or_back_with_a_read_only_repository(world, step, g
     machine = world.renew("s1")
     succeed(machine, "mount -o remount,bind,ro /srv/backup")
     status, said = machine.run("env", f"PGBATONCTL_KILL_AT=after:{step}", *COPY.split())
-    assert status == 1 and "has ended half way" in said, said
+    assert status == 1 and "exited before it finished" in said, said
     machine.cut_power()
     machine.boot()
     shipped.prepare_machine(machine)
@@ -331,7 +331,7 @@ def test_a_lost_cluster_comes_back_and_survives_a_failover_and_a_second_loss(wor
     finish(setup)
     wait_for(lambda: any("so start its daemon" in (node.log() or "") for node in nodes[1:]),
              "refusal to begin without the data")
-    assert "has its settings already" in succeed(nodes[0], LOST)
+    assert "is already configured" in succeed(nodes[0], LOST)
 
     primary, *replicas = wait_until_whole(nodes)
     for node in nodes:

@@ -50,7 +50,7 @@ def test_a_paused_cluster_of_patroni_is_lost_and_its_stanza_goes_on(has_config_d
         said = new.run("pgbatonctl", "setup", f"new={new.address}", "--cluster", "demo",
                        "--from-backup", "/srv/shared", "--lost", "--force")
         for name in ("pause", "recovery_conf", "archive_command"):
-            assert f"{name} is left out" in said, said
+            assert f"{name} is omitted" in said, said
         lab.wait_for(lambda: new.popen("pgbatonctl", "backup", "now").wait() == 0, "a new backup")
         assert new.shell("pgbackrest --repo1-path=/srv/shared info").count(" backup: ") >= 2
         login = f"host={new.address} user=tester password=tester dbname=postgres"
@@ -59,4 +59,4 @@ def test_a_paused_cluster_of_patroni_is_lost_and_its_stanza_goes_on(has_config_d
         if has_config_dir:
             assert lab.sql(login, "SHOW lock_timeout") == [("9min",)]
             assert "host shop guest all reject" in new.run("pgbatonctl", "show-config")
-            assert 'the backup lacks "conf.d"' in said, said
+            assert '"conf.d" is not in the backup' in said, said

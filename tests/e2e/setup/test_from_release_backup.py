@@ -64,13 +64,13 @@ def test_a_smaller_machine_takes_the_bucket_over_and_a_reader_makes_a_copy(older
         for options, reason in (({"cipher_pass": "wrong"}, "repo1-cipher-pass"),
                                 ({"cipher_type": None}, "repo1-cipher-type"),
                                 ({"s3_key_secret": "wrong"}, "403"),
-                                ({"path": "/typo"}, "and no other one")):
+                                ({"path": "/typo"}, "or any other stanza")):
             bucket.configure(new, **options)
             refuse(new, f"{LOST} --check", reason)
         bucket.configure(new, s3_key="reader")
         refuse(new, LOST, "cannot write to the repository")
         bucket.configure(new)
-        refuse(new, f"{LOST} --cluster shop --check", "as --stanza: ha\n")
+        refuse(new, f"{LOST} --cluster shop --check", "with --stanza: ha\n")
 
         succeed(new, LOST)
         await_primary(new)

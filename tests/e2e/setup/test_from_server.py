@@ -46,7 +46,7 @@ def test_a_server_becomes_a_cluster_that_survives_its_loss():
             setup, code = begin(n1, f"env PGBATONCTL_KILL_AT=before:stop {SETUP}")
             succeed(n3, JOIN, code)
             setup.communicate(timeout=one_server.PATIENCE)
-            awaited = f"waits for its partner {n1.net.addresses['n1']}:"
+            awaited = f"is waiting for its partner {n1.net.addresses['n1']}:"
             wait_for(lambda: awaited in n2.log() and awaited in (n3.log() or ""), "wait for n1")
             succeed(n1, SETUP)
             assert wait_until_whole(machines)[0] is n1
@@ -86,12 +86,12 @@ def test_bad_input_is_named_and_changes_nothing():
         before = state(n1)
         for spoil, mend, words in (
             (f"pg_ctlcluster {OWN_MAJOR} main stop",
-             f"pg_ctlcluster {OWN_MAJOR} main start", "PostgreSQL runs"),
+             f"pg_ctlcluster {OWN_MAJOR} main start", "created by a package is running"),
             (f"touch {DATA}/patroni.dynamic.json", f"rm {DATA}/patroni.dynamic.json", "`adopt`"),
             (f"echo work_mem=much >{more}; echo jit=7 >>{more}", f"rm {more}", "z.conf, line 2"),
             (f"echo jit=off >{more}; touch -d tomorrow {more}", f"rm {more}", "reload the server"),
             (f"echo app >{ETC}/users; echo local all @users peer >>{ETC}/pg_hba.conf; {reload}",
-             f"sed -i /@users/d {ETC}/pg_hba.conf; {reload}", "put the content in its place"),
+             f"sed -i /@users/d {ETC}/pg_hba.conf; {reload}", "replace the reference"),
             (f"sed -i '1i local all all reject' {ETC}/pg_hba.conf; {reload}",
              f"sed -i 1d {ETC}/pg_hba.conf; {reload}", "local all postgres peer"),
             (f"echo synchronous_standby_names=s >{more}; {reload}", f"rm {more}; {reload}",
@@ -99,7 +99,7 @@ def test_bad_input_is_named_and_changes_nothing():
             (f"echo \"ssl_key_file='server.key'\" >{more}; {reload}", f"rm {more}; {reload}",
              "move the key"),
             (f"printf 'archive_mode=on\\narchive_command=true' >{more}; {restart}",
-             f"rm {more}; {restart}", "leave out --backup"),
+             f"rm {more}; {restart}", "omit --backup"),
             (f"mount -t tmpfs none /usr/share/postgresql/{OWN_MAJOR}/extension",
              f"umount /usr/share/postgresql/{OWN_MAJOR}/extension", "hstore.control"),
             (f"touch {DATA}/standby.signal; {restart}", f"rm {DATA}/standby.signal; {restart}",
@@ -111,15 +111,16 @@ def test_bad_input_is_named_and_changes_nothing():
         sql(n1, "CREATE ROLE pgbaton")
         assert "rename the role" in refuse(n1, CHECK)
         sql(n1, "DROP ROLE pgbaton")
-        assert "PostgreSQL runs" in refuse(n1, f"{SETUP} /var/lib --check")
-        assert "leave out --postgresql" in refuse(n1, f"{CHECK} --postgresql {int(OWN_MAJOR) + 2}")
-        assert 'no directory "/srv/bakup"' in refuse(n1, f"{CHECK} --backup /srv/bakup")
+        assert "PostgreSQL is not running in" in refuse(n1, f"{SETUP} /var/lib --check")
+        assert "omit --postgresql" in refuse(n1, f"{CHECK} --postgresql {int(OWN_MAJOR) + 2}")
+        assert 'cannot find the backup directory "/srv/bakup"' in refuse(
+            n1, f"{CHECK} --backup /srv/bakup")
         assert "restarts once" in succeed(n1, CHECK)
         said = refuse(n1, f"{SETUP} {DATA}", "n\n")
-        assert "restarts once" in said and "unlogged tables of shop" in said
-        assert said.index("rows: public.carts\n") < said.index("Make a cluster")
+        assert "restarts once" in said and "unlogged tables in shop" in said
+        assert said.index("rows: public.carts\n") < said.index("Convert this server")
         assert succeed(n1, "find /srv/backup /etc /var/lib -name '*pgbaton*'") == ""
-        assert f"{DATA} has a database" in refuse(n1, SETUP.removesuffix("--from-server"))
+        assert f"{DATA} contains a database" in refuse(n1, SETUP.removesuffix("--from-server"))
         assert state(n1) == before
 
 
@@ -136,7 +137,7 @@ def test_join_names_what_it_lacks_and_only_the_newest_data_are_given_back():
         hidden = f"/usr/share/postgresql/{OWN_MAJOR}/extension /var/lib/postgresql"
         succeed(n2, f"for d in {hidden}; do mount -t tmpfs -o size=1m none $d; done")
         said = refuse(n2, JOIN, code)
-        for words in ("hstore.control", "locale de_DE.utf8", "lacks room", one_server.KEY):
+        for words in ("hstore.control", "locale de_DE.utf8", "enough disk space", one_server.KEY):
             assert words in said
         succeed(n2, f"umount {hidden}")
         for machine in (n2, n3):
@@ -182,7 +183,7 @@ def test_it_goes_on_or_back_after_a_power_cut_at_each_step():
                     assert members(n1)["n1"]["Role"] == "Leader"
                     refuse(n1, f"PGBATONCTL_KILL_AT=undone:{step} {UNDO} --force")
                 elif step == "daemon":
-                    assert "No primary answers" in refuse(n1, f"{UNDO} --force")
+                    assert "No primary responds" in refuse(n1, f"{UNDO} --force")
                 succeed(n1, f"{UNDO} --force; rm -rf /var/lib/*.undone-* /etc/*/*.undone-*", "y\n")
                 assert state(n1) == before, (step, goes_on)
 
@@ -222,7 +223,7 @@ def test_a_server_that_is_given_back_starts_with_what_it_has_got_since():
                    ALTER SYSTEM SET lock_timeout = '77s';
                    BEGIN; INSERT INTO orders VALUES (42); PREPARE TRANSACTION 'open'""")
         said = succeed(n1, UNDO, "y\n")
-        assert "need wal_level = logical" in said and "has set lock_timeout" in said, said
+        assert "require wal_level = logical" in said and "has set lock_timeout" in said, said
         assert "has set wal_level" not in said
         assert sql(n1, """COMMIT PREPARED 'open'; TABLE orders; SHOW work_mem;
                           SELECT count(*) FROM pg_replication_slots""") == "42\n9MB\n12"
@@ -247,9 +248,9 @@ def test_the_server_runs_on_until_its_daemon_could_speak_with_all_others():
         succeed(n3, f"ip rule add {rule}; {JOIN}", code)
         await_words("n2 has another program or cluster")
         succeed(n2, f"systemctl stop pgbaton; {start}")
-        await_words("n3 does not reach port 2222 here")
+        await_words("n3 cannot reach port 2222 on this machine")
         succeed(n3, f"ip rule del {rule}")
-        assert "takes writes again" in finish(setup)
+        assert "accepts writes again" in finish(setup)
 
 
 def test_after_a_purge_the_server_starts_and_takes_writes():

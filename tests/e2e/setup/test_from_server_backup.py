@@ -57,8 +57,8 @@ def test_a_server_of_debian_gets_the_defaults_of_initdb(machines):
     assert sql(new, SEARCH, "SHOW timezone").split() == ["1", "Europe/Berlin"]
     assert show(new, "max_connections max_locks_per_transaction max_wal_senders wal_level"
                      " track_commit_timestamp") == ["130", "99", "10", "logical", "on"]
-    for words in ("is unknown", "timezone = 'Europe/Berlin'", "not tell who may log in",
-                  "not tell the old port"):
+    for words in ("are unknown", "timezone = 'Europe/Berlin'", "no client authentication rules",
+                  "not record the old port"):
         assert words in said, said
     assert not list(new.root.glob("var/lib/postgresql/*/ha/*initdb"))
 
@@ -76,11 +76,11 @@ def test_a_lost_server_keeps_its_port_and_its_rules_in_any_encoding(machines):
     assert "NOT UTF-8 in pg_hba.conf, line 5" in refuse(new, f"{LOST} --check")
     said = refuse(new, LOST)
     for name in ("wal_log_hints", "archive_timeout", "log_line_prefix"):
-        assert f"{name} is left out, because the cluster" in said, said
+        assert f"{name} is omitted, because the cluster" in said, said
     succeed(new, "sed -i 's/NOT UTF.*j?rg/host all joerg/'"
                  f" /var/lib/postgresql/{OWN_MAJOR}/ha/patroni*.json")
     said = succeed(new, LOST)
-    assert "gets the port 5433" in said and "Restoring" not in said, said
+    assert "will use port 5433" in said and "Restoring" not in said, said
     await_primary(new)
     *values, prefix = show(new, "wal_log_hints archive_timeout work_mem log_line_prefix",
                            login=OLD_PORT)
@@ -107,7 +107,7 @@ def test_a_lost_cluster_keeps_its_port_unless_the_user_names_one(machines):
     succeed(old, manual.here("pgbatonctl setup old=10.0.0.1 --port 5433 --backup /srv/backup"))
     one_server.wait_for_a_backup(old)
     old.cut_power()
-    assert "had the port 5433. PostgreSQL gets 5432" in succeed(new, f"{COPY} --check")
+    assert "used port 5433. PostgreSQL will use port 5432" in succeed(new, f"{COPY} --check")
     assert "port 5433" not in succeed(new, f"{LOST} --port 5434 --check")
     succeed(new, f"{LOST} --vip {shipped.VIP}/24")
     await_primary(new)

@@ -59,7 +59,7 @@ def take_over_until(lab, verb):
     other = adopt(lab["n2"], OTHER)
     other.stdin.write(f"{code}\n")
     other.stdin.flush()
-    workers = [read_until(each, r"process (\d+) goes on")[1] for each in (first, other)]
+    workers = [read_until(each, r"process (\d+) continues")[1] for each in (first, other)]
     lab.wait_for(lab["n1"].path(f"/srv/at-{verb}").exists, f"systemctl {verb}")
     return first, other, workers
 
@@ -72,15 +72,16 @@ def test_a_take_over_goes_on_after_ctrl_c_and_a_lost_connection():
         other.stdout.close()
         os.killpg(other.pid, signal.SIGHUP)
         os.killpg(first.pid, signal.SIGINT)
-        assert "goes on. Its output is in /var/lib/pgbaton/adopt.log" in first.stdout.read()
+        assert ("continues in the background. Its output is in /var/lib/pgbaton/adopt.log"
+                in first.stdout.read())
         lab["n1"].path("/srv/hold-disable").unlink()
 
         log = lab["n1"].path("/var/lib/pgbaton/adopt.log")
         lab.wait_for(lambda: "The exit status is 0" in log.read_text(), "end of the work")
         assert_taken_over(lab)
         assert lab.sql("n1", "SELECT pg_postmaster_start_time()") == started
-        assert "has taken over" in rest_of(adopt(lab["n1"], FIRST))
-        assert "has taken over on this machine already" in rest_of(adopt(lab["n2"], OTHER))
+        assert re.search("has (already )?taken over", rest_of(adopt(lab["n1"], FIRST)))
+        assert "has already taken over on this machine" in rest_of(adopt(lab["n2"], OTHER))
 
 
 @needs_patroni
@@ -100,9 +101,9 @@ def test_a_second_run_goes_on_with_a_take_over(verb, cuts_power):
         lab["n1"].path(f"/srv/hold-{verb}").unlink()
 
         first = adopt(lab["n1"], FIRST)
-        read_until(first, "pgbaton does not run on n2 yet. .* run it there again")
+        read_until(first, "pgbaton is not running on n2 yet. .* run it there again")
         rest_of(adopt(lab["n2"], OTHER))  # It needs no code.
-        assert "has taken over, and n1 leads" in rest_of(first)
+        assert "has taken over, and n1 is the leader" in rest_of(first)
         assert_taken_over(lab)
 
 
@@ -118,7 +119,7 @@ def test_a_take_over_begins_anew_if_patroni_has_gone_on():
         lab["n2"].run("patronictl", "-c", "/etc/patroni/config.yml", "resume")
         lab.wait_for(lambda: "pause" not in told_by(lab, "n2"), "end of the pause")
         first = adopt(lab["n1"], FIRST)
-        assert "Patroni has gone on at n2" in first.stdout.read() and first.wait() == 1
+        assert "Patroni resumed on n2" in first.stdout.read() and first.wait() == 1
 
         lab["n1"].start_patroni()
         lab.wait_until_healthy()
@@ -143,7 +144,7 @@ def hang_up(command, how):
 @pytest.mark.long
 def test_an_upgrade_outlives_its_sessions_and_a_second_run_goes_on(programs):
     """Without systemd each command waits until we stop its daemon, so we know where it is."""
-    stop = "(Stop the daemon of this node)"
+    stop = "(Stop the daemon on this node)"
     with BareLab(dcs=DCS) as lab:
         lab.start()
         lab.wait_until_healthy()
@@ -229,9 +230,9 @@ def test_an_upgrade_does_not_go_on_after_a_failover_of_the_old_version(
     write_note(cluster, tmp_path)
     cluster["n2"].answers["GET /patroni"] = (
         200, {"server_version": 150001, "role": role, "timeline": timeline})
-    refused(cluster.ctl("upgrade", "--to", "18"), "n2 has gone on with the old version", "--back")
+    refused(cluster.ctl("upgrade", "--to", "18"), "n2 continued with the old version", "--back")
 
 
 def test_root_does_not_follow_the_note_of_another_user(cluster, tmp_path):
     shutil.chown(write_note(cluster, tmp_path), "postgres")
-    refused(cluster.ctl("upgrade", "--to", "18"), "another user has made")
+    refused(cluster.ctl("upgrade", "--to", "18"), "was created by another user")

@@ -104,7 +104,7 @@ def adopt(lab, layout):
 
 
 def upgrade(life, programs):
-    """Returns the node whose old data are the way back."""
+    """Returns the node whose old data can be used to go back."""
     lab, gone = life.lab, life.layout.gone
     primary, history = lab.primary(), life.history()
     said = lab.together(primary, "upgrade", "--to", NEWEST, "--bin-dir", programs, "--force")
@@ -112,13 +112,13 @@ def upgrade(life, programs):
     assert life.history() == history
     assert all(name in text for name in gone for text in said.values())
     differences = re.search(
-        r"are as before|This differs from before:\n((?:  .*\n)+)", said[primary])
+        r"are as before|Differences from before the upgrade:\n((?:  .*\n)+)", said[primary])
     assert re.findall(r"^  (.*?):", differences[1] or "", re.MULTILINE) == list(gone)
     [[table]] = lab.sql(primary, "SELECT current_setting('data_directory') || '/'"
                                  " || pg_relation_filepath('kept')")
     links = sum(int(lab[name].run("stat", "-c", "%h", table)) - 1 for name in lab.replicas())
     assert links == (1 if life.layout.keeps_tables else 0)
-    [keeper] = [name for name, text in said.items() if "old data are the way back" in text]
+    [keeper] = [name for name, text in said.items() if "old data can be used to go back" in text]
     return keeper
 
 

@@ -70,8 +70,8 @@ def test_the_server_of_red_hat_is_found_in_usr_bin_and_serves():
         move_programs(machine, "/usr/bin")
         status, said = machine.run("pgbatonctl", "setup", ALONE, "--pgbouncer")
         assert status == 0, said
-        assert "PgBouncer must run as postgres, and not as the user pgbouncer" in said
-        assert f"The cluster gets PostgreSQL {MAJOR}, from /usr/bin.\n" in said
+        assert "PgBouncer must run as postgres instead of its package's user pgbouncer" in said
+        assert f"The cluster will use PostgreSQL {MAJOR} from /usr/bin.\n" in said
         assert "--postgresql" not in said
         assert machine.settings()["postgresql"]["data_dir"].endswith(f"/{MAJOR}/ha")
         wait_for(lambda: members(machine).get("n1", {}).get("Role") == "Leader", "primary")
@@ -92,7 +92,7 @@ def test_setup_names_the_option_if_it_has_chosen_among_several_versions(machines
 
     status, said = machines["n2"].run(
         "pgbatonctl", "setup", "n2=10.77.0.2", "--postgresql", str(MAJOR))
-    assert status == 0 and f"gets PostgreSQL {MAJOR}" in said and "also has" not in said, said
+    assert status == 0 and f"will use PostgreSQL {MAJOR}" in said and "also has" not in said, said
 
 
 def test_a_missing_version_or_program_is_named_with_its_packages(machines):
@@ -101,8 +101,8 @@ def test_a_missing_version_or_program_is_named_with_its_packages(machines):
     assert f"this machine has no PostgreSQL {MAJOR + 1}; install it first. " in refusal(
         own, "setup", ALONE, "--postgresql", str(MAJOR + 1))
     shell(own, "rm /usr/bin/pg_waldump")
-    assert ("lacks the program pg_waldump, which the daemon needs; install it: sudo dnf install "
-            "postgresql-server postgresql-contrib") in refusal(own, "setup", ALONE)
+    assert ("does not contain the program pg_waldump, which the daemon requires; install it: "
+            "sudo dnf install postgresql-server postgresql-contrib") in refusal(own, "setup", ALONE)
 
     move_programs(pgdg, f"/usr/pgsql-{MAJOR}/bin")
     assert "sudo dnf install postgresql14-server postgresql14-contrib" in refusal(
@@ -115,9 +115,10 @@ def test_a_machine_that_fits_no_layout_is_told_the_option_for_it(machines):
     said = refusal(machine, "setup", ALONE)
     assert "this machine has no PostgreSQL" in said and "with --bin-dir" in said
 
-    assert "give an absolute path" in refusal(machine, "setup", ALONE, "--bin-dir", "bin")
-    assert 'there is no program "postgres"' in refusal(machine, "setup", ALONE, "--bin-dir", "/usr")
-    assert f"has PostgreSQL {MAJOR}; give the directory of version 14" in refusal(
+    assert "specify an absolute path" in refusal(machine, "setup", ALONE, "--bin-dir", "bin")
+    assert 'the program "postgres" was not found' in refusal(
+        machine, "setup", ALONE, "--bin-dir", "/usr")
+    assert f"has PostgreSQL {MAJOR}; specify the directory of version 14" in refusal(
         machine, "setup", ALONE, "--bin-dir", folder, "--postgresql", "14")
 
     status, said = machine.run("pgbatonctl", "setup", ALONE, "--bin-dir", f"{folder}/")
@@ -131,7 +132,7 @@ def test_join_refuses_another_version_in_the_same_directory_and_another_system(m
     setup = first.popen("pgbatonctl", "setup", *THREE)
     code = f"{read_code(setup)}\n"
     shell(other, "touch /etc/debian_version")
-    assert "because the other nodes run another system" in refusal(
+    assert "because the other nodes run a different operating system" in refusal(
         other, "join", "10.77.0.1", stdin=code)
 
     shell(other, "rm /etc/debian_version")
@@ -140,7 +141,7 @@ def test_join_refuses_another_version_in_the_same_directory_and_another_system(m
     assert "on the other nodes: sudo dnf install postgresql-server" in refusal(
         other, "join", "10.77.0.1", stdin=code)
     pretend_version(other, "/usr/bin", 13)
-    assert f'"/usr/bin" has PostgreSQL 13 here, and {MAJOR} on the other nodes' in refusal(
+    assert f'"/usr/bin" has PostgreSQL 13 here, but {MAJOR} on the other nodes' in refusal(
         other, "join", "10.77.0.1", stdin=code)
 
     shell(other, "mv /usr/bin/postgres.kept /usr/bin/postgres")
@@ -200,5 +201,5 @@ def test_join_and_check_name_a_stopped_server_of_debian_that_is_enabled(machines
 def test_a_directory_that_has_kept_the_former_uid_of_postgres_is_named(machines):
     machine = machines["n1"]
     shell(machine, "mkdir -m 700 /etc/pgbaton; chown 54321 /etc/pgbaton")
-    assert ('belongs to uid 54321, which no user has. If that was the uid of "postgres", run: '
+    assert ('is owned by uid 54321, which does not exist. If that was the uid of "postgres", run: '
             "sudo chown -R postgres /etc/pgbaton") in refusal(machine, "setup", ALONE)

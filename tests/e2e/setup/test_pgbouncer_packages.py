@@ -168,7 +168,7 @@ def test_the_pgbouncer_of_an_rpm_runs_as_postgres_and_is_given_back(node, before
     if before[1]:
         shell(node, "systemctl restart pgbouncer.service")
     settings = node.settings()
-    assert "a login through it has reached the primary" in pgbouncer(node, "enable")
+    assert "a login through it reached the primary" in pgbouncer(node, "enable")
     assert state(node) == ("enabled", "postgres")
     assert node.settings()["pgbouncer"]["directory"] == "/var/lib/elsewhere/pgbouncer"
     assert "Nothing was changed" in pgbouncer(node, "enable")
@@ -185,7 +185,7 @@ def test_debian_keeps_its_files_and_another_layout_takes_them_back(node):
     assert (node.root / DROP_IN).read_text() == OF_DEBIAN
     assert node.settings()["pgbouncer"]["directory"] == "/var/lib/postgresql/pgbouncer"
     install(node, "rpm")
-    assert "have passed" in pgbouncer(node, "enable --check")
+    assert "checks passed" in pgbouncer(node, "enable --check")
     shell(node, "PGBATONCTL_KILL_AT=after:settings pgbatonctl pgbouncer disable || :")
     assert "pgbouncer" not in node.settings()
     pgbouncer(node, "disable")
@@ -197,9 +197,9 @@ def test_a_missing_or_old_pgbouncer_gets_the_advice_of_its_system(node, kind, in
     program = install(node, kind)
     shell(node, f"printf '#!/bin/sh\\necho PgBouncer 1.23.1\\n' >{program}")
     said = pgbouncer(node, "enable", 1)
-    assert "needs 1.24" in said and f"sudo {installer} install" in said and "Debian" not in said
+    assert "requires 1.24" in said and f"sudo {installer} install" in said and "Debian" not in said
     shell(node, f"rm {program}")
-    assert re.search(f"{program} does not run.*sudo {installer} install",
+    assert re.search(f"could not run {program}.*sudo {installer} install",
                      pgbouncer(node, "enable", 1))
 
 
@@ -208,7 +208,7 @@ def test_a_missing_or_old_pgbouncer_gets_the_advice_of_its_system(node, kind, in
     ("rpm", "/etc/unit", "echo User=nobody >>/etc/unit", "runs as nobody"),
     ("rpm", "/etc/unit", "echo Type=forking >>/etc/unit", "Type=forking"),
     ("rpm", "/etc/pgbouncer/pgbouncer.ini",
-     "sed -i 's/^;foodb/mine/' /etc/pgbouncer/pgbouncer.ini", "databases of yours"),
+     "sed -i 's/^;foodb/mine/' /etc/pgbouncer/pgbouncer.ini", "your own databases"),
 ])
 def test_what_somebody_has_set_up_is_refused(node, kind, path, script, words):
     install(node, kind)
@@ -222,7 +222,7 @@ def test_a_folder_that_postgres_cannot_enter_is_refused_and_keeps_its_owner(node
     folder = node.root / "etc/pgbouncer"
     shell(node, "chown pgbouncer: /etc/pgbouncer; chmod 700 /etc/pgbouncer")
     try:
-        assert "may not read /etc/pgbouncer" in pgbouncer(node, "enable", 1)
+        assert "cannot read /etc/pgbouncer" in pgbouncer(node, "enable", 1)
         assert folder.stat().st_uid == 64321 and "pgbouncer" not in node.settings()
     finally:
         shutil.chown(folder, "root", "root")

@@ -136,10 +136,11 @@ def test_a_second_heading_in_the_local_settings_is_reported_and_refused_with_its
     local, more = folder / "pgbaton-local.ini", folder / "my.ini"
     before = local.read_text()
     local.write_text(f"{before};[pgbouncer]\n  [pgbouncer]\r\nmax_client_conn = 500\n")
-    place = "line 3 of /etc/pgbouncer/pgbaton-local.ini repeats the heading [pgbouncer]"
+    place = "line 3 of /etc/pgbouncer/pgbaton-local.ini repeats the"
     status, said = machine.run("pgbatonctl", "pgbouncer", "enable", "--force")
-    assert status == 1 and place in said, said
-    wait_for(lambda: place in " ".join(primary.run("pgbatonctl", "list")[1].split()), "warning")
+    assert status == 1 and f"{place} section header [pgbouncer]" in said, said
+    warning = f"{place} heading [pgbouncer]"
+    wait_for(lambda: warning in " ".join(primary.run("pgbatonctl", "list")[1].split()), "warning")
     assert writes_through(machine) == address(machine)
 
     more.write_text("[pgbouncer]\n%include /etc/pgbouncer/my.ini\n")
@@ -156,7 +157,8 @@ def test_a_pgbouncer_without_its_daemon_closes_its_port_when_the_primary_changes
     with connect(stale, other) as session:
         succeed(stale, "systemctl stop pgbaton")
         assert write(session) == address(stale)
-        warning = f"the daemon of {stale.name} is stopped, so the PgBouncer there will not follow"
+        warning = (f"the daemon on {stale.name} is stopped, so PgBouncer on that node will not"
+                   " follow")
         wait_for(lambda: warning in declined_switchover(primary, other), "warning")
         wait_for(lambda: members(other).get(other.name, {}).get("Role") == "Leader" or
                  primary.run("pgbatonctl", "switchover", "--candidate", other.name,
@@ -182,7 +184,7 @@ def test_the_port_stays_closed_through_restarts_and_opens_with_the_daemon(nodes)
 def test_disable_needs_no_daemon(nodes):
     stale = nodes[0]
     succeed(stale, "systemctl stop pgbaton")
-    assert "No daemon runs here" in succeed(stale, "pgbatonctl pgbouncer disable")
+    assert "No daemon is running here" in succeed(stale, "pgbatonctl pgbouncer disable")
     assert "pgbouncer" not in stale.settings()
     for folder in ("etc/pgbouncer", "etc/systemd/system", "run", "var/lib/postgresql"):
         left = [path.name for path in (stale.root / folder).iterdir()]

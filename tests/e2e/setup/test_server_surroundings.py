@@ -61,7 +61,7 @@ class TestBeforeTheQuestion:
     ], ids=["indented", "bare", "included"])
     def test_the_data_directory_is_found_as_postgresql_finds_it(self, n1, line):
         with changed(n1, "postgresql.conf", line):
-            assert f"The server of {DATA} becomes" in succeed(n1, CHECK)
+            assert f"The server in {DATA} becomes" in succeed(n1, CHECK)
 
     @pytest.mark.parametrize("file, text", [
         ("pg_hba.conf", r"local all j\374rgen peer"),
@@ -140,12 +140,12 @@ class TestAConvertedServer:
             assert "is unused" in succeed(n1, f"head -1 {ETC}/{file}")
 
     def test_the_advised_rule_admits_the_application_at_the_floating_address(self, n1):
-        assert "`peer` cannot follow the primary" in n1.checked
+        assert "`peer` logins cannot follow the primary" in n1.checked
         wait_for(lambda: shipped.VIP in succeed(n1, "ip address"), "floating address")
         assert log_in(n1, shipped.VIP) == (0, "")
 
     def test_three_defaults_give_way_and_other_values_stay(self, n1):
-        assert re.findall(r"parameter (\w+) is left out", n1.checked) == [
+        assert re.findall(r"parameter (\w+) is omitted", n1.checked) == [
             "archive_timeout", "log_line_prefix", "wal_log_hints"]
         assert "%e" in sql(n1, "SHOW log_line_prefix")
         assert sql(n1, """SHOW wal_log_hints; SHOW archive_timeout; SHOW work_mem;
@@ -187,7 +187,7 @@ def test_the_remedy_for_a_password_of_postgres_works_in_both_directions():
                     f" pg_ctlcluster {OWN_MAJOR} main restart")
         said = refuse(n1, CHECK)
         assert "--password" not in said
-        [(line, file)] = re.findall(r'put "(.*)" into (\S+)', said)
+        [(line, file)] = re.findall(r'instead, add "(.*)" to (\S+)\. ', said)
         succeed(n1, f"cat >{file}; chown postgres {file}; chmod 600 {file}",
                 line.replace("PASSWORD", "secret"))
         succeed(n1, CONVERT)

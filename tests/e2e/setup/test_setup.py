@@ -62,15 +62,16 @@ def test_three_commands_make_a_cluster_with_a_floating_address(machines):
     status, said = join(machines["n2"], "a" * 16)
     assert status == 1 and "the code is wrong" in said
     status, said = join(machines["stranger"], code)
-    assert status == 1 and "comes from 10.77.0.4, and expected are n2 at 10.77.0.2" in said
+    assert status == 1
+    assert "connected from 10.77.0.4, but the expected nodes are n2 at 10.77.0.2" in said
     assert not (machines["stranger"].root / SETTINGS).exists()
 
     for name in ("n2", "n3"):
         status, said = join(machines[name], code)
         assert status == 0, said
     said, _ = setup.communicate(timeout=PATIENCE)
-    assert setup.returncode == 0 and "n3 has its settings" in said
-    assert "Somebody at 10.77.0.2 was refused: wrong code" in said
+    assert setup.returncode == 0 and "n3 received its settings" in said
+    assert "A connection from 10.77.0.2 was refused: wrong code" in said
 
     wait_for(lambda: write(machines), "write through the address")
     for name in NAMES:
@@ -86,7 +87,7 @@ def test_three_commands_make_a_cluster_with_a_floating_address(machines):
 def test_check_says_where_the_details_of_the_other_nodes_are(machines):
     def is_complete():
         said = machines["n1"].run("pgbatonctl", "check", "--details", "--quiet")[1]
-        assert "tells no details" not in said and "check --details` on n1" not in said, said
+        assert "could not get details" not in said and "check --details` on n1" not in said, said
         return all(f"check --details` on {name}" in said for name in ("n2", "n3"))
 
     wait_for(is_complete, "line for each other node")
@@ -102,7 +103,7 @@ def test_a_burnt_machine_is_replaced(machines):
     [burnt] = [name for name, member in found.items() if member["Role"] == "Leader"]
     [helper, _] = [name for name in NAMES if name != burnt]
     status, said = machines[helper].run(*command("member replace", n2=burnt))
-    assert status == 1 and "still runs" in said
+    assert status == 1 and "is still running" in said
 
     machines[burnt] = machines[burnt].lose()
     wait_for(lambda: write(machines, helper), "write after the failover")
@@ -124,7 +125,7 @@ def test_one_machine_goes_on_when_the_majority_is_lost(machines):
     """The lost ones come back later, and take no part."""
     found = members(machines["n1"])
     [survivor, *lost] = sorted(NAMES, key=lambda name: found[name]["Role"] == "Leader")
-    refused = "still answers, and has a vote"  # Or it has no data yet.
+    refused = "is still reachable, and is a voter"  # Or it has no data yet.
     wait_for(lambda: refused in machines[survivor].run("pgbatonctl", "recover", "--force")[1],
              refused)
 
@@ -140,7 +141,8 @@ def test_one_machine_goes_on_when_the_majority_is_lost(machines):
     for name in lost:
         start(machines[name])
     for name in lost:
-        wait_for(lambda: "went on without this node" in machines[name].log(), f"refusal by {name}")
+        wait_for(lambda: "continued without this node" in machines[name].log(),
+                 f"refusal by {name}")
     assert list(members(machines[survivor])) == [survivor]
     assert write(machines, survivor)
 
@@ -155,7 +157,7 @@ def test_one_machine_goes_on_when_the_majority_is_lost(machines):
             store.unlink()
         start(machines[name])
     for name in lost:
-        wait_for(lambda: "went on without the data of this node" in machines[name].run(
+        wait_for(lambda: "continued without the data of this node" in machines[name].run(
             "pgbatonctl", "list")[1], f"{name} to wait")
     start(machines[survivor])
     wait_for(lambda: write(machines, survivor), "write when it is back")
@@ -165,7 +167,7 @@ def test_one_machine_goes_on_when_the_majority_is_lost(machines):
 def test_nothing_is_overwritten(machines):
     before = (machines["n2"].root / SETTINGS).read_text()
     status, said = machines["n2"].run("pgbatonctl", "setup", "n2=10.77.0.2", "--cluster", "other")
-    assert status == 1 and "pgbaton.yaml\" exists already and was not changed" in said
+    assert status == 1 and "pgbaton.yaml\" already exists and was not changed" in said
     assert (machines["n2"].root / SETTINGS).read_text() == before
 
 
@@ -174,9 +176,9 @@ def test_what_runs_or_is_left_on_a_machine_is_no_part_of_a_new_cluster(machines)
     words = ("pgbatonctl", "setup", "s=10.77.0.4")
     with stranger.net.inside("stranger"), socket.create_server(("127.0.0.1", 5432)):
         status, said = stranger.run(*words)
-    assert status == 1 and "port 5432 of this machine is in use already" in said
-    for path, answer in ((f"lib/postgresql/{OWN_MAJOR}/ha/base", "has files already"),
-                         ("lib/pgbaton/data.mdb", "this machine has been a node before")):
+    assert status == 1 and "port 5432 is already in use on this machine" in said
+    for path, answer in ((f"lib/postgresql/{OWN_MAJOR}/ha/base", "is not empty"),
+                         ("lib/pgbaton/data.mdb", "this machine was a node before")):
         (stranger.root / "var" / path).mkdir(parents=True)
         status, said = stranger.run(*words, "--postgresql", OWN_MAJOR)
         assert status == 1 and answer in said
@@ -184,23 +186,23 @@ def test_what_runs_or_is_left_on_a_machine_is_no_part_of_a_new_cluster(machines)
 
 
 @pytest.mark.parametrize("words, answer", [
-    (["s=10.77.0.4", "n2=10.77.0.2"], "two nodes cannot replace each other"),
-    (["n1=10.77.0.1", "n2=10.77.0.1", "n3=10.77.0.3"], "each node needs a name and an address"),
+    (["s=10.77.0.4", "n2=10.77.0.2"], "two nodes cannot fail over"),
+    (["n1=10.77.0.1", "n2=10.77.0.1", "n3=10.77.0.3"], "each node needs a unique name and address"),
     (["n2=10.77.0.2"], "no node has an address of this machine, such as 10.77.0.4"),
-    (["n1=10.77.0"], "is no IP address that other machines can reach"),
-    (["n1=db1.invalid"], 'this machine does not know the host "db1.invalid"'),
+    (["n1=10.77.0"], "is not an IP address that other machines can reach"),
+    (["n1=db1.invalid"], 'could not resolve host "db1.invalid"'),
     (["n1=localhost"], "which other machines cannot reach"),
-    (["s=10.77.0.4", "--vip", "10.77.0.255/24"], "the address of a whole network"),
-    (["s=10.77.0.4", "n2=127.0.0.1"], "is no IP address that other machines can reach"),
+    (["s=10.77.0.4", "--vip", "10.77.0.255/24"], "this is a network address"),
+    (["s=10.77.0.4", "n2=127.0.0.1"], "is not an IP address that other machines can reach"),
     (["s=10.77.0.4", "a=10.77.0.5", "b=10.77.0.6", "--witness", "a", "--witness", "b"],
-     "only s has a PostgreSQL"),
-    (["s=10.77.0.4", "--vip", "10.77.0.1/24"], "a machine answers at this address"),
-    (["s=10.77.0.4", "--data-dir", "/etc/pg"], 'the user "postgres" may not write to "/etc"'),
-    (["s=10.77.0.4", "--mode", "sync"], "give quorum or async"),
+     "only s would run PostgreSQL"),
+    (["s=10.77.0.4", "--vip", "10.77.0.1/24"], "a machine responds at this address"),
+    (["s=10.77.0.4", "--data-dir", "/etc/pg"], 'the user "postgres" cannot write to "/etc"'),
+    (["s=10.77.0.4", "--mode", "sync"], "specify quorum or async"),
     (["s=10.77.0.4", "--vip", "10.77.0.50"], "such as 10.0.0.100/24"),
     (["s=10.77.0.4", "--postgresql", "12"], "this machine has no PostgreSQL 12"),
-    (["s x=10.77.0.4"], "cannot be a name; use letters from a to z, digits"),
-    (["s=10.77.0.4", "--cluster", ".."], "cannot be a name"),
+    (["s x=10.77.0.4"], "is not a valid name; use letters from a to z, digits"),
+    (["s=10.77.0.4", "--cluster", ".."], "is not a valid name"),
 ])
 def test_wrong_input_is_refused_in_words(machines, words, answer):
     status, said = machines["stranger"].run("pgbatonctl", "setup", *words)

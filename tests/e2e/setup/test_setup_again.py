@@ -27,7 +27,7 @@ def states(machine):
 
 def test_a_vip_outside_of_the_network_is_refused_before_anything_is_made(machines):
     status, said = machines["n1"].run("pgbatonctl", "setup", *NODES, "--vip", "10.78.0.50/24")
-    assert status == 1 and "is in no network of this machine" in said
+    assert status == 1 and "is not in any network of this machine" in said
     assert not (machines["n1"].root / SETTINGS).exists()
 
 
@@ -80,12 +80,12 @@ def test_undo_also_moves_a_store_that_the_daemon_makes_during_the_question(machi
     settings.parent.mkdir(exist_ok=True)
     settings.write_text("name: new\n")
     undo = machine.popen("pgbatonctl", "setup", "--undo")
-    next(line for line in undo.stdout if "is touched" in line)
+    next(line for line in undo.stdout if "data directory is changed" in line)
     assert machine.run("install", "-d", "-o", "postgres", "/var/lib/pgbaton")[0] == 0
     assert machine.run("mount", "--bind", "/var/lib/pgbaton", "/var/lib/pgbaton")[0] == 0
     (store / "data.mdb").write_text("store")
     said, _ = undo.communicate("y\n", PATIENCE)
-    assert undo.returncode == 0 and "is a volume" in said, said
+    assert undo.returncode == 0 and "is a mount point" in said, said
     assert not (store / "data.mdb").exists() and list(store.glob(".undone-*/data.mdb"))
     machine.run("rm", "-r", "/etc/pgbaton")
 
@@ -99,7 +99,7 @@ def test_names_work_and_the_files_follow_a_new_address(machines):
     assert setup.wait(PATIENCE) == 0
     wait_for(lambda: states(machines["n1"]) == ["running", "streaming", "streaming"], "cluster")
     assert machines["n2"].settings()["raft"]["self_addr"] == "n2.example:2222"
-    assert "the primary is silent for 5 s; the longest in the last" in " ".join(
+    assert "the primary has not responded for 5 s; the longest gap in the last" in " ".join(
         machines["n2"].run("pgbatonctl", "check")[1].split())
 
     lost = next(name for name in ("n3", "n2") if members(machines["n1"])[name]["Role"] == "Replica")
@@ -116,7 +116,7 @@ def test_names_work_and_the_files_follow_a_new_address(machines):
     join = machines["new"].popen("script", "-qec", "pgbatonctl join n1.example", "/dev/null")
     assert join.stdout.read(len("Code: ")) == "Code: "
     said, _ = join.communicate(f"{code}\n", PATIENCE)
-    assert f"{lost} streams from the primary" in said  # On a terminal it follows the clone.
+    assert f"{lost} is streaming from the primary" in said  # On a terminal it follows the clone.
     assert join.returncode == 0 and replace.wait(PATIENCE) == 0, said
     wait_for(lambda: states(machines["n1"]) == ["running", "streaming", "streaming"], "new node")
 

@@ -17,14 +17,14 @@ def machine_without_a_daemon():
 
 def test_a_port_is_checked_and_reaches_the_settings_and_the_proxies(machine):
     for port in ("0", "65536", "-1", "05433", "x", "''"):
-        assert "give a number" in refuse(machine, f"{SETUP} --port {port}")
+        assert "specify a number" in refuse(machine, f"{SETUP} --port {port}")
     for port in ("80", "2222", "8008", "6432 --pgbouncer"):
-        assert "this port is for" in refuse(machine, f"{SETUP} --port {port}")
+        assert "this port is reserved for" in refuse(machine, f"{SETUP} --port {port}")
     assert not (machine.root / SETTINGS).exists()
     succeed(machine, f"{SETUP} --port 5433")
     assert machine.settings()["postgresql"]["listen"] == "*:5433"
     assert ":5433 check" in (machine.root / "etc/pgbaton/haproxy.cfg").read_text()
-    assert "is not what this command asks for" in refuse(machine, f"{SETUP} --port 5434")
+    assert "differs from what this command requests" in refuse(machine, f"{SETUP} --port 5434")
 
 
 @pytest.mark.parametrize("of_systemd, of_unit, locale", [
@@ -43,4 +43,4 @@ def test_all_categories_get_one_locale(machine, of_systemd, of_unit, locale):
     said = succeed(machine, SETUP)
     options = machine.settings()["bootstrap"]["initdb"][2:]
     assert [name for option in options for name in option.values()] == [locale] * 6
-    assert f"The database gets the locale {locale}.\n" in said
+    assert f"The database will use the locale {locale}.\n" in said

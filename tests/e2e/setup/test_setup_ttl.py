@@ -29,11 +29,11 @@ def test_only_the_default_ttl_on_a_virtual_machine_gets_advice(
     assert ("edit-config -s ttl=5" in said) == advises, said
     assert machine.settings()["bootstrap"]["dcs"].get("ttl") == ttl
     status, said = machine.run(*SETUP.split(), "--ttl", "6")
-    assert status == 1 and "its bootstrap.dcs.ttl is not what" in said, said
+    assert status == 1 and "its bootstrap.dcs.ttl differs from what" in said, said
 
 
 def test_a_ttl_that_is_no_number_of_seconds_is_refused(machine):
     for ttl in ("0", "-1", "3601", "5s", "010", ""):
         status, said = machine.run(*SETUP.split(), "--ttl", ttl)
-        assert status == 1 and "give whole seconds" in said, said
+        assert status == 1 and "specify a whole number of seconds" in said, said
     assert not (machine.root / SETTINGS).exists()

@@ -66,12 +66,12 @@ def files(machines):
 
 @pytest.mark.parametrize("text, answer", [
     (None, "/run/bad"),
-    ("", '"/run/bad" has no code'),
+    ("", '"/run/bad" does not contain a valid code'),
     ("a-b-c-d-e-f-g-h-i-j\n", "one line of 16 to 256 random letters"),
-    ("a" * 257, "has no code"),
-    ("a" * 5000, "has no code"),
-    ("a" * 20 + "\nb\n", "has no code"),
-    ("a" * 20 + "\0b", "has no code"),
+    ("a" * 257, "does not contain a valid code"),
+    ("a" * 5000, "does not contain a valid code"),
+    ("a" * 20 + "\nb\n", "does not contain a valid code"),
+    ("a" * 20 + "\0b", "does not contain a valid code"),
 ], ids=["missing", "empty", "short", "long", "huge", "two lines", "binary"])
 def test_a_file_without_a_code_is_refused_before_anything_is_made(machines, text, answer):
     if text is not None:
@@ -84,7 +84,7 @@ def test_a_file_without_a_code_is_refused_before_anything_is_made(machines, text
 
 def test_the_commands_may_begin_in_any_order_and_all_of_the_code_counts(machines):
     early = begin(machines["n2"])
-    assert "Trying for 15 minutes" in early.stdout.readline()
+    assert "Retrying for 15 minutes" in early.stdout.readline()
     setup = begin(machines["n1"])
     finish(early)
 
@@ -104,14 +104,14 @@ def test_a_second_run_changes_nothing_even_after_an_edit(machines):
             settings.write("log: {level: INFO}\n")
     before = files(machines)
     for name in NAMES:
-        assert "has its settings already" in finish(begin(machines[name]))
+        assert "is already configured" in finish(begin(machines[name]))
     assert files(machines) == before
 
     status, said = machines["n1"].run(*command("pgbatonctl setup").split(), "--mode", "async")
-    assert status == 1 and "its bootstrap.dcs.synchronous_mode is not what" in said
+    assert status == 1 and "its bootstrap.dcs.synchronous_mode differs from what" in said
     elsewhere = command("join").replace(f"{net.SUBNET}1", f"{net.SUBNET}4")
     status, said = machines["n2"].run(*elsewhere.split())
-    assert status == 1 and "is not among its raft.partner_addrs" in said
+    assert status == 1 and "is not in its raft.partner_addrs" in said
     assert files(machines) == before
 
 
@@ -133,7 +133,7 @@ def test_no_command_begins_during_an_operation(machines):
 
     journal = first.root / "var/lib/pgbaton/upgrade.json"
     journal.write_text("{}")
-    refused(begin(first), "an upgrade is unfinished here")
+    refused(begin(first), "an upgrade on this machine did not finish")
     journal.unlink()
     assert files(machines) == before
 
@@ -146,7 +146,7 @@ def test_a_run_on_stopped_nodes_ends_when_they_are_back(machines):
     next(line for line in setup.stdout if "Run this on" in line)
     for name in NAMES[1:]:
         finish(begin(machines[name]))
-    assert "is a member already" in finish(setup)
+    assert "is already a member" in finish(setup)
     wait_until_whole(machines)
 
 

@@ -34,7 +34,7 @@ def test_a_second_site_follows_and_takes_over():
         authority = a1.root / "ca.crt"
         authority.write_text(succeed(a1, "pgbatonctl tls authority"))
 
-        assert "a name of its own" in refuse(a1, INVITE.replace(" b ", " ha "))
+        assert "specify a different name" in refuse(a1, INVITE.replace(" b ", " ha "))
         with one_server.writing(a1.net, manual.here("host=10.0.0.50")) as first:
             invitation, code = begin(a1, INVITE)
             check = f"{SETUP} --check"
@@ -107,9 +107,9 @@ def test_an_invitation_hides_no_line_by_which_nodes_log_in_without_a_password():
         assert lines_of(b1) == [for_a, for_b, *own]
 
         demote = manual.here("pgbatonctl demote-cluster --host 10.0.0.2")
-        assert "No slot will keep WAL" in refuse(a1, demote, "n\n")
+        assert "No replication slot will retain WAL" in refuse(a1, demote, "n\n")
         said = refuse(a1, f"{demote} --primary-slot-name cluster_a", "n\n")
-        assert "call it off with `promote-cluster`" in said and "No slot" not in said
+        assert "cancel it with `promote-cluster`" in said and "No replication slot" not in said
 
         settings = a1.settings()
         settings["postgresql"]["pg_hba"] = own
@@ -126,7 +126,8 @@ def test_an_invitation_hides_no_line_by_which_nodes_log_in_without_a_password():
 
         del settings["postgresql"]["authentication"]["replication"]["password"]
         (a1.root / SETTINGS).write_text(yaml.safe_dump(settings))
-        assert "your own lines" in refuse(a1, manual.here("pgbatonctl invite-cluster c c=10.0.0.9"))
+        said = refuse(a1, manual.here("pgbatonctl invite-cluster c c=10.0.0.9"))
+        assert "your own pg_hba rules" in said
         assert lines_of(a1) == [for_b, *own]
 
 
@@ -160,7 +161,7 @@ def test_a_site_from_files_by_hand_rejects_the_roles_that_its_source_rejects():
         for name, node in lab.nodes.items():
             assert lab.wait_for(lambda at=name: admitted(lab, at), "a login") == ["app"]
             assert "jobs root app" in (node.data / "pg_ident.conf").read_text()
-        assert any(f'"{ours[-1]}" of bootstrap.pg_hba also admits' in node.log.read_text()
+        assert any(f'"{ours[-1]}" in bootstrap.pg_hba also allows' in node.log.read_text()
                    for node in lab.nodes.values())
 
 

@@ -93,9 +93,9 @@ def add_the_smallest_node(cluster):
 
 def test_setup_tunes_for_the_smallest_node_and_says_why(cluster):
     machines, said, joined = cluster
-    assert "the 1GB of memory of n3" in said, said
+    assert "1GB of memory; the smallest is n3" in said, said
     assert "shared_buffers 256MB a quarter of the memory" in " ".join(said.split()), said
-    assert "The watchdog is left as it is" in said and "The watchdog is left as it is" in joined
+    assert "The watchdog was not changed" in said and "The watchdog was not changed" in joined
     assert tuned_for(machines["n1"])["memory"] == "1GB"
     assert show(machines["n3"], "shared_buffers") == "256MB"  # From its first start on.
     for name in FIRST:
@@ -115,7 +115,7 @@ def test_setup_prints_no_error(cluster):
 
 def test_a_smaller_node_that_joins_later_starts_with_less_and_lowers_nobody(grown):
     machines, joined = grown
-    assert "The watchdog is left as it is" in joined
+    assert "The watchdog was not changed" in joined
     assert show(machines["n4"], "shared_buffers") == "128MB"
     assert show(machines["n4"], "effective_cache_size") == "384MB"
     assert tuned_for(machines["n1"])["memory"] == "1GB"
@@ -130,7 +130,7 @@ def test_a_running_cluster_is_tuned_and_keeps_the_values_of_the_user(grown):
     assert tuned_for(machine) is None
 
     said = " ".join(ctl(machine, "tune", "--force").split())
-    assert "work_mem 7MB your value wins over 4MB" in said and "Configuration changed" in said, said
+    assert "work_mem 7MB your value overrides 4MB" in said and "Configuration changed" in said, said
     wait_for(lambda: show(machine, "effective_cache_size") == "384MB", "value for n4")
     assert show(machine, "work_mem") == "7MB"
     said = ctl(machine, "tune")
@@ -151,7 +151,7 @@ def test_tune_shows_what_it_replaces_and_what_wins_over_it(grown):
 
 
 @pytest.mark.parametrize("measured, words, memory", [
-    ((), "You have lowered tuned_for.memory", "256MB"),
+    ((), "You lowered tuned_for.memory", "256MB"),
     (("-s", "tuned_for.measured.memory=256MB"), "This raises tuned_for.memory", "512MB"),
     (("-s", "tuned_for.measured=null"), "This raises tuned_for.memory", "512MB"),
 ])
@@ -206,10 +206,10 @@ def test_a_machine_with_a_watchdog_needs_no_driver(hardware):
 
 
 @pytest.mark.parametrize("path, text, answer", [
-    ("sys/class/watchdog/watchdog0/state", "active\n", "another program feeds it"),
+    ("sys/class/watchdog/watchdog0/state", "active\n", "another program is using it"),
     ("run/.containerenv", "", "this is a container"),
     ("settings.yaml", "watchdog: {mode: off}\n", "watchdog.mode is off"),
-    ("settings.yaml", "watchdog: {device: /dev/watchdog1}\n", "a device of your own"),
+    ("settings.yaml", "watchdog: {device: /dev/watchdog1}\n", "a custom device"),
 ])
 def test_a_watchdog_that_is_not_free_is_left_alone(hardware, path, text, answer):
     hardware.device.touch()

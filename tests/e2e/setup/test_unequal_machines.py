@@ -29,7 +29,7 @@ def make_cluster():
         succeed(machines[0], f"{GERMAN}; cp -r C.utf8 de_AT.utf8")
         setup, code = begin(machines[0], SETUP)
         for machine in machines[1:]:
-            assert "locale de_DE.utf8 of the first node" in refuse(machine, JOIN, code)
+            assert "the first node's locale, de_DE.utf8" in refuse(machine, JOIN, code)
             succeed(machine, f"{GERMAN}; {JOIN}", code)
         finish(setup)
         yield wait_until_whole(machines)
@@ -81,6 +81,6 @@ def test_a_replacement_gets_the_tags_that_any_daemon_knows_or_a_warning(cluster)
     with helper.popen(*replace.split()) as process:
         first = process.stdout.readline()
         process.kill()
-    assert "no daemon remembers the tags" in first
-    assert "give a map" in refuse(helper, f"{replace} --tags nofailover")
+    assert "are no longer known, so the new node gets none" in first
+    assert "specify a map" in refuse(helper, f"{replace} --tags nofailover")
     assert tags_after('--tags {"nosync":true}') == {"nosync": True}

@@ -122,7 +122,7 @@ def restore(life):
     def has_its_first_backup():
         machine = site.machines[primary]
         assert "full backup:" in machine.run("pgbatonctl", "pgbackrest", "info")
-        assert "backup is being made" not in machine.run("pgbatonctl", "list")
+        assert "backup is in progress" not in machine.run("pgbatonctl", "list")
 
     site, ask, primary = life.site, life.application.ask, life.site.primary()
     eventually(has_its_first_backup)  # Until then the daemon has pgBackRest's lock.

@@ -49,14 +49,17 @@ class Command:
         self.process.stdin.close()
 
     def read_until(self, pattern):
-        """Does what the command asks for. Returns what matches, or None at its end."""
+        """Does what the command asks for. Returns what matches, or None at its end.
+
+        `ctl` may be that of an older release, which words its requests differently.
+        """
         for line in self.process.stdout:
             self.said += line
             if match := re.search(pattern, line):
                 return match[1]
-            if "Stop the daemon of this node" in line:
+            if re.search("Stop the daemon o[fn] this node", line):
                 self.lab.stop_daemon(self.name)
-            elif "Start the daemon of this node" in line:
+            elif re.search("Start the daemon o[fn] this node", line):
                 self.lab.start(self.name)
         return None
 
@@ -69,7 +72,7 @@ class Command:
 
     def worker(self):
         """The process that does the work from the point of no return on."""
-        pattern = r"process (\d+) goes on"
+        pattern = r"process (\d+) (?:goes on|continues)"
         found = re.search(pattern, self.said)
         return int(found[1] if found else self.read_until(pattern))
 

@@ -231,9 +231,9 @@ def upgrade_postgresql(release: Release, lab: Lab, name: str) -> None:
         name, command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True
     ) as process:
         for line in process.stdout:
-            if "Stop the daemon of this node" in line:
+            if re.search("Stop the daemon o[fn] this node", line):
                 lab.stop_daemon(name)
-            elif "Start the daemon of this node" in line:
+            elif re.search("Start the daemon o[fn] this node", line):
                 lab.start(name)
         assert process.wait(PATIENCE) == 0
 

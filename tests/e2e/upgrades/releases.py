@@ -297,7 +297,7 @@ def has_key(tree, key):
 
 
 # The first release did not check these two examples: a missing file, and the password of a sample.
-REFUSALS = {"/etc/pgbaton/api.crt": "could not read", "change me": "is that of the sample"}
+REFUSALS = {"/etc/pgbaton/api.crt": "could not read", "change me": "known sample password"}
 
 
 @last_release

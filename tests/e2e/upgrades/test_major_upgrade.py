@@ -34,14 +34,14 @@ def screen():
 def test_the_question_changes_nothing(lab, programs):
     replica = lab.replicas()[0]
     status, output = upgrade(lab, replica, programs)
-    assert status == 1 and f'run this on the node of "{lab.primary()}"' in output
+    assert status == 1 and f'run this command on the primary, "{lab.primary()}"' in output
     with lab.undisturbed() as primary:
         lab.sql(primary, 'CREATE DATABASE "a\nname"')
         status, output = upgrade(lab, primary, programs, "--check")
         assert status == 1 and 'rename or drop "a*name"' in output
         lab.sql(primary, 'DROP DATABASE "a\nname"')
         status, output = upgrade(lab, primary, programs, "--check")
-        assert (status, output.splitlines()[-1]) == (0, "It can")
+        assert (status, output.splitlines()[-1]) == (0, "The check passed")
     assert not new_data(lab.nodes[primary]).exists()
 
 
@@ -100,9 +100,9 @@ def test_an_upgrade_that_is_ended_in_pg_upgrade_costs_no_row(lab, programs, how)
             assert status == 1 and "Run this command again" in said, said
             commands[0] = commands[0].again()
         [first, *others] = finish(commands)
-        assert first[0] == 1 and f'"{node.data}" is as it was' in first[1], first[1]
+        assert first[0] == 1 and f'"{node.data}" is in its original state' in first[1], first[1]
         for status, said in others:
-            assert status == 1 and "called off, and nothing was changed" in said
+            assert status == 1 and "cancelled, and nothing was changed" in said
         done = now()
         lab.wait_for(lambda: probe.wrote_since(done), "writes after the failure")
     lab.assert_nothing_lost(probe)
@@ -120,7 +120,7 @@ def test_without_a_replica_that_has_all_commits_the_upgrade_is_taken_back(lab, p
     lab.sql(primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
     [first, *_] = finish(begin(lab, primary, others, "--bin-dir", programs))
     lab.net.heal()
-    assert first[0] == 1 and "there would be no way back" in first[1], first[1]
+    assert first[0] == 1 and "you could not go back to the old version" in first[1], first[1]
     assert not new_data(lab.nodes[primary]).exists()
     lab.wait_until_healthy()
     assert major(lab, lab.primary()) != NEWEST
@@ -150,7 +150,8 @@ def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
             commands += commands[0].call(others, errors=terminal)
             succeed(commands)
         # On a terminal the replica that copies everything shows its clone to the end.
-        assert ["streams from the primary" in each.said for each in commands] == [False, True, False]
+        streaming = ["is streaming from the primary" in each.said for each in commands]
+        assert streaming == [False, True, False]
         for node in lab.nodes.values():
             node.data = new_data(node)
         done = now()
@@ -177,7 +178,7 @@ def test_the_cluster_goes_back_to_the_moment_of_the_upgrade(lab):
     """What was written since is lost, and nothing else."""
     primary, [keeper, other] = lab.primary(), lab.replicas()
     status, said = Command(lab, primary, "--back").finish()
-    assert status == 1 and "Begin on the replica that has copied everything" in said
+    assert status == 1 and "Start on the replica that made a full copy" in said
     succeed(begin(lab, keeper, [primary, other], "--back"))
     for node in lab.nodes.values():
         node.data = node.data.with_name("data")

@@ -46,7 +46,7 @@ def test_only_done_advises_to_drop_a_server_and_only_an_unused_one(machine, is_c
     one_server.wait_for_role([machine], "Leader")
 
     said = succeed(machine, f"{UPGRADE} --bin-dir {programs}")
-    assert "the server 15/main" in said and f"{programs}/pg_dump" in said, said
+    assert "The server 15/main" in said and f"{programs}/pg_dump" in said, said
     assert "pg_dropcluster" not in said
     said = succeed(machine, f"{UPGRADE} --done")
     [advice] = [line.split("sudo ")[1] for line in said.splitlines() if "pg_dropcluster" in line]

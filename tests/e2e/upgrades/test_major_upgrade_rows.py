@@ -31,4 +31,4 @@ def test_a_primary_with_rows_in_doubt_is_upgraded_only_after_the_finding_is_acce
     lab.patch_config({"accept_findings": ["rows_in_doubt"]})
     lab.wait_for(lambda: all(one.get("accepted") for one in doubts(lab)), "the acceptance")
     status, output = upgrade(lab, node.name, programs, "--check")
-    assert (status, output.splitlines()[-1]) == (0, "It can"), output
+    assert (status, output.splitlines()[-1]) == (0, "The check passed"), output

@@ -42,7 +42,7 @@ def test_a_machine_that_a_release_found_to_be_a_copy_takes_no_part(release):
         twin = lab.node("twin")
         twin.change_settings({"name": release.recorded("stored")["copied"]})
         lab.start("twin")
-        lab.wait_for(lambda: "found that out before" in twin.log.read_text(), "the old verdict")
+        lab.wait_for(lambda: "was detected earlier" in twin.log.read_text(), "the old verdict")
 
 
 @since_level_6

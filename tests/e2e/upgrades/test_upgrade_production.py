@@ -108,10 +108,12 @@ class Cluster:
 
         def hangs():
             assert process.poll() is None, output.read_text()
-            return reached.exists() or "The replicas are being copied" in output.read_text()
+            return reached.exists() or re.search(
+                "The replicas are being (copied|rebuilt)", output.read_text())
 
         lab.wait_for(hangs, f"a restore that hangs {place}")
-        workers = re.findall(r"process (\d+) goes on", (node.raft / "restore.log").read_text())
+        log = (node.raft / "restore.log").read_text()
+        workers = re.findall(r"process (\d+) (?:goes on|continues)", log)
         os.killpg(int(workers[-1]), signal.SIGKILL)
         assert process.wait(PATIENCE) != 0
         assert json.loads((node.raft / "restore.json").read_text())["step"] == str(step)
