@@ -75,7 +75,7 @@ nav:
           - docs/backup-tools.md
       - Troubleshoot:
           - docs/troubleshooting.md
-          - docs/alike.md
+          - docs/drift.md
           - docs/failover.md
           - docs/recover.md
           - docs/rebuild.md
@@ -116,7 +116,6 @@ nav:
       - docs/dev/years.md
       - docs/dev/lab.md
       - docs/dev/benchmark.md
-      - docs/dev/measurements.md
       - docs/dev/scale.md
       - docs/dev/drills.md
       - docs/dev/fuzzing.md
