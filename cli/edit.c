@@ -216,7 +216,7 @@ static void tell_if_overruled(const struct node *wanted, const struct node *own,
     text_addf(
         out,
         "%s has no effect on a node whose settings file also sets it, as %s does in line %u. "
-        "Change it there, and run reload\n",
+        "Change it in that file, and run reload\n",
         path, own->file, own->line);
 }
 
@@ -290,16 +290,17 @@ void edit_tell_edited_hba(const struct node *cluster, struct text *out)
                      ? "Some of its lines were set aside; the comments in that file explain why.\n"
                      : "The edit is kept unless it has an error. An invalid line is set aside, as "
                        "are the manual lines below it\n"
-                       "that allow logins. If only PostgreSQL detects the error, so are those "
-                       "above it.\n");
+                       "that allow logins. If only PostgreSQL detects the error, such lines above "
+                       "it are set aside too.\n");
         if (can_be_taken) {
             text_addf(
                 out,
-                "To apply it to the whole cluster, run `" CTL_NAME
+                "To apply the edit to the whole cluster, run `" CTL_NAME
                 " edit-config --take %s:pg_hba`.\n",
                 name);
         }
-        text_addf(out, "To discard it, delete that file and run `" CTL_NAME " reload %s`.\n", name);
+        text_addf(
+            out, "To discard the edit, delete that file and run `" CTL_NAME " reload %s`.\n", name);
     }
 }
 

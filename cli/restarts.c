@@ -97,7 +97,9 @@ void restarts_tell(
         }
     }
     if (any) {
-        text_add(out, "Nothing is restarted automatically. Afterwards, run: " CTL_NAME " restart ");
+        text_add(
+            out,
+            "Nothing is restarted automatically. After the change, run: " CTL_NAME " restart ");
         visible_add(out, member_field(cluster, "scope"));
         text_add(out, " --pending\n");
     }

@@ -159,11 +159,12 @@ static void warn_of_slots(const struct node *leader, const struct standby_change
               "copies of the slots. That requires slots with `failover`, and "
               "sync_replication_slots and primary_slot_name on that cluster. Check its "
               "pg_replication_slots before you promote it. A slot that is missing there is dropped "
-              "here after member_slots_ttl. Until then, running `promote-cluster` here restores it."
+              "here after member_slots_ttl. Until then, running `promote-cluster` here restores "
+              "the slot."
             : "Unless the other cluster was demoted or shut down first, their subscribers may be "
               "ahead of this cluster. The slots are then blocked; see \"A logical slot is lost\". "
-              "If it was shut down but later ran again without this cluster, no slot is blocked, "
-              "and its subscribers miss commits: copy their tables again.");
+              "If the other cluster was shut down but later ran again without this cluster, no "
+              "slot is blocked, and the subscribers miss commits: copy their tables again.");
 }
 
 /* Only a node knows what samenet means. A promotion is urgent, so no failure here stops it. */
@@ -249,7 +250,7 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
         return ctl_error(
             "WAL that %s needs is missing from the archive, so a promotion would lose commits. If "
             "the other cluster still has its data, set standby_cluster.host, or restore a new "
-            "backup of it. Otherwise pass --lose-commits",
+            "backup of that cluster. Otherwise pass --lose-commits",
             member_field(leader, "name"));
     }
     if (change->demotes && member_flag(leader, "has_consumed_slots")) {

@@ -263,7 +263,7 @@ static void tell_who_is_ahead(const struct switchover *change, const struct node
 
     if (ahead != NULL) {
         (void)printf(
-            "\"%s\" has more WAL than \"%s\": choose it instead to lose fewer commits\n",
+            "\"%s\" has more WAL than \"%s\": choose the former instead to lose fewer commits\n",
             member_field(ahead, "name"), change->candidate);
         if (change->without_quorum) {
             (void)printf(

@@ -148,7 +148,8 @@ static enum status try_settings(struct adoption *job, struct err *err)
     if (problems.error_count > 0) {
         return ERR(
             err, INVALID,
-            "nothing was changed. Correct this in Patroni, and run the command again");
+            "nothing was changed. Fix these problems in Patroni's settings, and run the command "
+            "again");
     }
     conf_dynamic_read(&dynamic, tree, conf.bootstrap.dcs, &problems);
     conf_postgresql_read(&postgresql, tree, &conf, dynamic.postgresql, &problems);
@@ -163,7 +164,7 @@ static enum status try_settings(struct adoption *job, struct err *err)
     if (!trial_passes(&trial) && !job->force) {
         return ERR(
             err, REFUSED,
-            "nothing was changed. Correct this and run the command again, or add --force");
+            "nothing was changed. Fix these problems and run the command again, or add --force");
     }
     return job->takes_over ? patroni_check_service(&job->over.patroni, err) : STATUS_OK;
 }
@@ -389,7 +390,7 @@ static int check_cluster(void *argument)
 
     if (leader == NULL || !text_equal(member_field(leader, "name"), job->over.name)) {
         return ctl_error(
-            "start on the primary, which is %s",
+            "run this command first on the primary, which is %s",
             leader == NULL ? "currently missing" : member_field(leader, "name"));
     }
     if (adopt_check_schedules(job->over.cluster, &err) != STATUS_OK) {

@@ -139,8 +139,8 @@ static void try_server(
     if (failure != SQL_FAILURE_NONE) {
         tell(
             run, is_source || (failure == SQL_FAILURE_AUTH && same_lines),
-            "this node would not be able to replicate from %s: %s. Check pg_hba there, and "
-            "postgresql.authentication.replication here",
+            "this node would not be able to replicate from %s: %s. Check pg_hba on that server, "
+            "and postgresql.authentication.replication on this node",
             name, why.text);
     } else if (
         postgresql->use_pg_rewind &&

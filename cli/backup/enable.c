@@ -190,7 +190,7 @@ static int set_keys(const struct backup_job *job)
     (void)printf("Success: backups are enabled, in stanza %s.\n", backup->stanza);
     if (backup->keep == CONF_UNSET && tree_get(section, "keep") == NULL) {
         (void)printf(
-            "They expire according to pgbackrest.conf, unless you set auto_backup.keep.\n");
+            "Backups expire according to pgbackrest.conf, unless you set auto_backup.keep.\n");
     } else if (retention[0] != '\0') {
         (void)printf(
             "Warning: auto_backup.keep overrides repo1-retention-full=%s in pgbackrest.conf. To "

@@ -63,8 +63,8 @@ static void tell(const struct backups_expiry_facts *facts)
     when_print(backups_first_wall_ms(expiry.edge), 'T', time);
     (void)printf("The earliest restore point will then be %s. ", time);
     if (expiry.yields) {
-        (void)printf(
-            "That is less than auto_backup.keep_days, because the volume is nearly full.\n");
+        (void)printf("That covers less time than auto_backup.keep_days, because the volume is "
+                     "nearly full.\n");
     } else {
         (void)printf("To keep more, run `" CTL_NAME
                      " edit-config -s auto_backup.keep_days=DAYS` before that backup.\n");

@@ -55,8 +55,8 @@ enum status backup_prepare_further(const struct backup_job *job, struct err *err
     if (owner == BACKUPS_FOREIGN) {
         return ERR(
             err, REFUSED,
-            "the stanza %s in repo%u belongs to another database; set another repo%u-path in "
-            "pgbackrest.conf",
+            "the stanza %s in repo%u belongs to another PostgreSQL cluster; set another "
+            "repo%u-path in pgbackrest.conf",
             backup->stanza, (unsigned)backup->other_repo, (unsigned)backup->other_repo);
     }
     if (owner == BACKUPS_NOBODYS &&

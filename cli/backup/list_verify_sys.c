@@ -40,7 +40,7 @@ enum status backup_check_owner(const struct backup_job *job, struct err *err)
     return is_others
                ? ERR(err, REFUSED,
                      "the backups in stanza %s were taken by another cluster with a copy of this "
-                     "database; create a separate stanza for this cluster with `" CTL_NAME
+                     "cluster's data; create a separate stanza for this cluster with `" CTL_NAME
                      " backup enable --stanza NAME`. If the other cluster is lost, the first "
                      "backup of this cluster takes over the stanza",
                      job->repository.backup.stanza)
@@ -287,7 +287,7 @@ void backup_warn_of_copies(const struct backup_job *job, uint64_t since_wall_ms)
     } else if (bytes[0] != '\0') {
         (void)printf(
             "Warning: a database was created or moved during this backup. Unless it was created "
-            "with the strategy wal_log, the default since PostgreSQL 15, it may contain wrong rows "
-            "after a restore from this backup, so take another backup\n");
+            "with the strategy wal_log, the default since PostgreSQL 15, it may contain incorrect "
+            "rows after a restore from this backup, so take another backup\n");
     }
 }

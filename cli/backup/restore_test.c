@@ -385,7 +385,8 @@ static int run(
 
     if (request->one_replica && chosen != NULL &&
         !text_equal(chosen, test->job->node.file.conf.name)) {
-        (void)printf("This node leaves the test to %s, which also needs the timer\n", chosen);
+        (void)printf(
+            "This node leaves the test to %s, so the timer must also run on that node\n", chosen);
         return CTL_OK;
     }
     if (read_options(test, request, err) != STATUS_OK ||

@@ -95,7 +95,8 @@ static enum status log_in(
         session_add_options(&session, &text);
     }
     if (chdir(recovery->dir) != 0) {
-        return ERR(err, IO, "could not enter \"%s\": %s", recovery->dir, strerror(errno));
+        return ERR(
+            err, IO, "could not change to directory \"%s\": %s", recovery->dir, strerror(errno));
     }
     return query_connect(settings, ARRAY_SIZE(settings), query, err);
 }

@@ -349,7 +349,7 @@ void check_pool_failover(
             check, "PgBouncer", "", FINDING_POOLER_NOT_FREED, host,
             freeing == HERE_FREEING_KERNEL
                 ? ""
-                : "with pgbouncer.kill_on_failover, the daemon frees it immediately");
+                : "with pgbouncer.kill_on_failover, the daemon frees the pool immediately");
         check_keepalives(check, host, found);
     } else {
         check_ok(

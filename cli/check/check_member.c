@@ -58,7 +58,7 @@ static void check_entry(
         check_find(
             check, "restart", member->name, FINDING_RESTART_PENDING,
             told_has(cluster, member->entry, FINDING_LINE_STOPS_START)
-                ? "first fix what prevents it from starting (see the finding for this member); "
+                ? "first fix what prevents PostgreSQL from starting (see this member's finding); "
                   "then "
                 : "",
             member_field(cluster, "scope"), member->name);

@@ -85,7 +85,8 @@ static void try_login(const struct conf_pgbouncer *conf, const char *host, struc
     struct err err;
 
     if (pooler_try_through(conf, &err) == STATUS_OK) {
-        check_ok(check, "PgBouncer", "", "at %s: a login through it reaches the primary", host);
+        check_ok(
+            check, "PgBouncer", "", "at %s: a login through PgBouncer reaches the primary", host);
     } else {
         check_find(check, "PgBouncer", "", FINDING_POOLER_LOGIN_FAILS, host, err.text);
     }

@@ -387,9 +387,9 @@ static int admit(struct ctl *ctl, struct admission *job)
         return CTL_FAILED;
     }
     if (is_local(job)) {
-        return ctl_error(
-            "pg_hba comes from the settings files, or from pg_hba_primary, so nothing was changed. "
-            "Make this change there on each node, and reload. With Ansible, use pgbaton_pg_hba");
+        return ctl_error("pg_hba comes from the settings files, or from pg_hba_primary, so nothing "
+                         "was changed. Make this change where pg_hba is set on each node, and "
+                         "reload. With Ansible, use pgbaton_pg_hba");
     }
     if (check_other_lists(job) != CTL_OK) {
         return CTL_FAILED;

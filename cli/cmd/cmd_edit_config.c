@@ -522,7 +522,7 @@ static int keep_text(const char *path, const char *before)
         editor_remove(path);
     } else {
         (void)ctl_error(
-            "your edits were saved; to apply them, use: edit-config --replace %s", path);
+            "your edits were saved in a file; to apply them, use: edit-config --replace %s", path);
     }
     free(data);
     return CTL_FAILED;

@@ -126,7 +126,8 @@ static int remove_member(struct ctl *ctl, const struct node *member)
         status = ctl_fail(&err);
     } else if (answer.code == 200) {
         (void)printf(
-            "Success: member %s was removed. Before it joins again, empty its raft.data_dir\n",
+            "Success: member %s was removed. Before it joins again, delete the contents of its "
+            "raft.data_dir\n",
             name);
         status = CTL_OK;
     } else {

@@ -224,7 +224,7 @@ int cmd_recover(struct ctl *ctl, int argc, char **argv)
     (void)printf(
         count_members(ctl) <= 1
             ? "%s is now the only member.\n"
-            : "%s continues. The members that it can reach join it automatically.\n",
+            : "%s continues the cluster. The members that it can reach rejoin automatically.\n",
         name);
     return end_pause(ctl) == CTL_OK ? make_primary(ctl, name) : CTL_FAILED;
 }

@@ -28,10 +28,11 @@ int cmd_resume(struct ctl *ctl, int argc, char **argv)
         return ctl_fail(&err);
     }
     if (!force && told_anywhere(cluster, FINDING_PROMOTED_BY_HAND)) {
-        return ctl_error("a replica was promoted manually, and resuming would discard what was "
-                         "written there. `" CTL_NAME
-                         " list` shows which one. Copy its data directory, and then run `" CTL_NAME
-                         " resume --force`");
+        return ctl_error(
+            "a replica was promoted manually, and resuming would discard what was written to it. "
+            "`" CTL_NAME
+            " list` shows which replica. Save a copy of its data directory, and then run `" CTL_NAME
+            " resume --force`");
     }
     return pause_change(ctl, call.words[0], false, wait);
 }

@@ -183,15 +183,16 @@ static bool are_data_right(
 
     if (!text_equal(
             member_field(file, "system_identifier"), member_field(cluster, "system_identifier"))) {
-        (void)printf("The database is not the one that the file describes: it comes from a "
-                     "different initdb. This is expected after a major upgrade, or if you loaded "
-                     "the data from a dump.\n");
+        (void)printf(
+            "The PostgreSQL data is not what the file describes: it comes from a different initdb. "
+            "This is expected after a major upgrade, or if you loaded the data from a dump.\n");
         return false;
     }
     if (read_lsn(is) < read_lsn(was)) {
         (void)printf(
-            "The data is older than the file: it ends at %s, but the primary \"%s\" had reached "
-            "%s. Unless you restored a backup on purpose, another node may have newer data.\n",
+            "The PostgreSQL data is older than the state file: its WAL ends at %s, but the primary "
+            "\"%s\" had reached %s. Unless you restored a backup on purpose, another node may have "
+            "newer data.\n",
             member_field(is, "lsn"), member_field(file, "primary"), member_field(was, "lsn"));
         return false;
     }

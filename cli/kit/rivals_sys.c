@@ -116,7 +116,7 @@ void rivals_warn(struct tree *tree, const struct node *root)
         rivals_find(tree, address.port, service)) {
         (void)printf(
             "Warning: PostgreSQL's own service is enabled, so after the next boot its server may "
-            "take port %u from this node.\n"
+            "occupy port %u, which this node needs.\n"
             "If you do not need that service, run: sudo systemctl disable %s\n",
             (unsigned)address.port, service);
     }

@@ -77,7 +77,7 @@ static const char *why_not(const struct node *settings, const struct place_user 
         return "this machine does not run udev";
     }
     if (geteuid() != 0) {
-        return "only root can give the guard access to it; run the command with sudo";
+        return "only root can give the guard access to the device; run the command with sudo";
     }
     /* One that the guard may open is armed on the primary. */
     return is_armed() && !is_owner(user)

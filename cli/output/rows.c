@@ -768,7 +768,8 @@ void rows_footer(const struct node *cluster, bool with_forecast, struct text *ou
     add_switchover(tree_child(cluster, "scheduled_switchover"), out);
     if (tree_child(cluster, "scheduled_switchover") != NULL && member_flag(cluster, "pause") &&
         !member_has_role(member_find_leader(cluster), "standby-leader")) {
-        text_add(out, " It will not happen unless the cluster is resumed before then.\n");
+        text_add(
+            out, " The switchover will not happen unless the cluster is resumed before then.\n");
     }
     outlook_add_footer(cluster, with_forecast, out);
     if (with_forecast) {

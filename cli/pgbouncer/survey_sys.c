@@ -206,7 +206,7 @@ static int choose_sizes(struct pooling *job, const struct survey *survey)
     if (!job->sizes.fits && !job->force) {
         return ctl_error(
             "max_connections is too low for a pool for each of %llu databases on each of %llu "
-            "nodes; raise it, or add --force if only some of them use PgBouncer",
+            "nodes; raise it, or add --force if only some of these pools will be used",
             (unsigned long long)demand.databases, (unsigned long long)demand.nodes);
     }
     pool_sizes_tell(&demand, POOLER_LOCAL_INI, &job->ctl->text);
@@ -233,8 +233,8 @@ static void print_hidden(void *owner, const struct pooler_reject *reject)
 {
     if (reject->hidden.number != 0) {
         (void)printf(
-            "Warning: it therefore rejects clients that line %u of %s allows. Rewrite line %u with "
-            "plain names and a numeric network, or move line %u above it if that allows no "
+            "Warning: PgBouncer therefore rejects clients that line %u of %s allows. Rewrite line "
+            "%u with plain names and a numeric network, or move line %u above it if that allows no "
             "unwanted clients.\n",
             reject->hidden.number, (const char *)owner, reject->line.number, reject->hidden.number);
     }

@@ -376,7 +376,7 @@ static enum status take_verdict(
         return ERR(
             err, NOT_FOUND,
             "stanza \"%s\" has no backup from which timeline %" PRIu32
-            " of this database can be recovered to that point; see `" CTL_NAME " backup list`",
+            " of this cluster can be recovered to that point; see `" CTL_NAME " backup list`",
             choice->recovery->backup.stanza, found->timeline);
     case BACKUPS_TOO_EARLY:
         return ERR(
@@ -454,8 +454,9 @@ static enum status doubt_verification(struct choice *choice, struct err *err)
 
     (void)printf(
         "Warning: the last verification found damage in%s. %s\n", choice->backups.verified.words,
-        has_primary ? "After a repair, run `" CTL_NAME " backup verify` again"
-                    : "The restore may use these too, and can do so only if they were repaired");
+        has_primary
+            ? "After a repair, run `" CTL_NAME " backup verify` again"
+            : "The restore may use these files too, but it can do so only if they were repaired");
     if (has_primary) {
         return err->status;
     }

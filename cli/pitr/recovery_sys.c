@@ -403,9 +403,9 @@ static enum status enter(
         .user = &at->user,
         .database = database,
         .major = server_read_version(recovery->dir)};
-    return chdir(recovery->dir) == 0
-               ? STATUS_OK
-               : ERR(err, IO, "could not enter \"%s\": %s", recovery->dir, strerror(errno));
+    return chdir(recovery->dir) == 0 ? STATUS_OK
+                                     : ERR(err, IO, "could not change to directory \"%s\": %s",
+                                           recovery->dir, strerror(errno));
 }
 
 enum status recovery_ask(

@@ -85,7 +85,7 @@ enum status subset_plan(struct recovery *recovery, struct err *err)
     } else {
         (void)printf(
             "Warning: the backup has no database \"%s\". It contains: %s. WAL is first replayed "
-            "without their data, to find out whether the database was created later\n",
+            "without the data of those databases, to find out whether yours was created later\n",
             wanted, bytes);
     }
     return STATUS_OK;
@@ -106,7 +106,7 @@ static enum status take_all(struct recovery *recovery, const char *cause, struct
             " MB, because %s. Free up disk space, or use --into on another volume",
             needed / MB, cause);
     }
-    (void)printf("Recovery restarts with all databases, because %s\n", cause);
+    (void)printf("The restore starts again and now includes all databases, because %s\n", cause);
     plan->part = RECOVERY_ALL;
     plan->bytes = plan->whole_bytes;
     return STATUS_OK;

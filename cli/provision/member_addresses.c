@@ -191,8 +191,8 @@ void member_addresses_name_client_lines(
             continue;
         }
         (void)printf(
-            "Warning: pg_hba has lines for %s but not for %s, so PostgreSQL may refuse the clients "
-            "of PgBouncer on %s. Add these lines next to them:\n",
+            "Warning: pg_hba has lines for %s but not for %s, so PostgreSQL may refuse connections "
+            "from PgBouncer on %s. Add these lines next to the existing ones:\n",
             model.name, node->name, node->name);
         for (const struct node *line = lacking->first; line != NULL; line = line->next) {
             (void)printf("    %s\n", line->text);
@@ -239,8 +239,9 @@ static enum status write_proxy_file(const char *path, const char *text, struct e
         "%s lists the current members. Copy it to the HAProxy machines, and reload HAProxy.\n",
         path);
     if (proxies_haproxy_is_local(text)) {
-        (void)printf("It binds to localhost. If your HAProxy serves other machines, first copy its "
-                     "`bind` lines\ninto this file.\n");
+        (void)printf("This configuration binds to localhost. If your HAProxy serves other "
+                     "machines, first copy its\n"
+                     "`bind` lines into this file.\n");
     }
     return STATUS_OK;
 }

@@ -37,7 +37,7 @@ static enum status refuse_without_server(const char *dir, struct err *err)
         return ERR(
             err, NOT_FOUND,
             "this machine has no PostgreSQL in \"%s\", because the other nodes run a different "
-            "operating system. Use the same one on all nodes: operating systems sort text "
+            "operating system. Use the same operating system on all nodes: each sorts text "
             "differently, so indexes would be corrupt after a failover",
             dir);
     }
@@ -73,8 +73,8 @@ enum status same_version_check(const struct node *root, const char *text, struct
     if (ours != theirs) {
         return ERR(
             err, INVALID,
-            "\"%s\" has PostgreSQL %u here, but %u on the other nodes; install version %u there "
-            "instead, and run `join` again",
+            "\"%s\" has PostgreSQL %u here, but %u on the other nodes; install version %u in that "
+            "directory instead, and run `join` again",
             dir, (unsigned)ours, (unsigned)theirs, (unsigned)theirs);
     }
     return installed_check_complete(dir, err);

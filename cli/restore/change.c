@@ -514,11 +514,12 @@ static int resume(void *job)
         "sudo " CTL_NAME " restore --done\n",
         restore->data, restore->facts.out);
     if (restore->recovery.plan.pages == RECOVERY_PAGES_DAMAGED) {
-        (void)printf(
-            "Warning: keep them for now, because the restored data may have damaged pages\n");
+        (void)printf("Warning: keep the previous data for now, because the restored data may have "
+                     "damaged pages\n");
     }
     if (!is_undo(restore)) {
-        (void)printf("To go back to them, run on this node: sudo " CTL_NAME " restore --undo\n");
+        (void)printf("To go back to the previous data, run on this node: sudo " CTL_NAME
+                     " restore --undo\n");
     }
     return are_asked ? CTL_OK : leave_behind();
 }

@@ -95,7 +95,9 @@ enum status coming_recover(struct restore *restore, struct err *err)
         restore->recovery.use != RECOVERY_COPY && plan->line == plan->timeline &&
         !serving_archive(restore)) {
         return ERR(
-            err, REFUSED, "`latest` would lose commits. Fix WAL archiving, or specify a time");
+            err, REFUSED,
+            "`latest` would lose commits that are not archived yet. Fix WAL archiving, or specify "
+            "a time");
     }
     if (restore->recovery.use == RECOVERY_COPY) {
         return recover(&restore->recovery, err);

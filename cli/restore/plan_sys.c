@@ -196,7 +196,7 @@ static enum status check_is_last(const struct restore *restore, struct err *err)
                      "the data kept on this node are from before an older restore. The last "
                      "restore ran on node \"%s\", so run --undo there first. If its "
                      "\"" RESTORE_BEFORE "%" PRIu32
-                     "\" no longer exists, you can go back only with `restore --to`",
+                     "\" no longer exists, only `restore --to` can undo that restore",
                      node, kept);
 }
 
@@ -219,8 +219,8 @@ enum status plan_undo(struct restore *restore, struct err *err)
         return ERR(
             err, NOT_FOUND,
             "this node has no data from before a restore. Run this command on the node where the "
-            "restore ran. After --done, you can go back only with `restore --to` and the time of "
-            "the restore");
+            "restore ran. After --done, you can undo a restore only with `restore --to` and the "
+            "time of the restore");
     }
     (void)snprintf(
         facts->in, sizeof facts->in, RESTORE_BEFORE "%" PRIu32, restore->recovery.plan.line);

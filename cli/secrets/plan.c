@@ -38,8 +38,8 @@ static enum status check_api_form(const struct secret_job *secrets, struct err *
         secret_value(secrets, "ctl.auth") != NULL) {
         return ERR(
             err, REFUSED,
-            "restapi.auth and ctl.auth cannot have two passwords. Specify the login as "
-            "restapi.authentication, or list only the other secrets");
+            "restapi.auth and ctl.auth cannot hold the two passwords that a rotation needs. "
+            "Specify the login as restapi.authentication, or list only the other secrets");
     }
     return STATUS_OK;
 }

@@ -181,8 +181,8 @@ static int survey_role(const struct visit *visit, size_t id)
     }
     if (result->row_count == 0) {
         return ctl_error(
-            "the database has no password for \"%s\". If it is authenticated externally, such as "
-            "by LDAP, list only the other secrets. Otherwise run `" CTL_NAME " secrets repair`",
+            "PostgreSQL has no password for \"%s\". If that role is authenticated externally, such "
+            "as by LDAP, list only the other secrets. Otherwise run `" CTL_NAME " secrets repair`",
             role);
     }
     result = ask_of_role(visit, id, sessions_sql);

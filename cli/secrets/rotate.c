@@ -108,7 +108,9 @@ static enum status learn_changes(struct rotation *rotation, struct node **cluste
         return ERR(err, REFUSED, "the daemon on this node is not running; start it");
     }
     if (is_host(rotation) && rotation->secrets.node.file.conf.witness && !rotation->check) {
-        return ERR(err, REFUSED, "a witness has no roles; start on a node that runs PostgreSQL");
+        return ERR(
+            err, REFUSED,
+            "a witness has no roles; start the rotation on a node that runs PostgreSQL");
     }
     /* For --check a guest looks at itself, since no host waits for it. */
     if (is_host(rotation) || rotation->check) {

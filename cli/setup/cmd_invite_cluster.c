@@ -95,7 +95,8 @@ static enum status let_in(
             hba_ask(old, own->replication.username, at->key) == HBA_REFUSED) {
             return ERR(
                 err, REFUSED,
-                "the nodes replicate without a password, so first add your own pg_hba rules for %s",
+                "the nodes replicate without a password, and this command adds only password "
+                "rules, so first add your own pg_hba rules for %s",
                 at->key);
         }
     }
@@ -162,7 +163,7 @@ static enum status admit_clients(struct ctl *ctl, const struct invitation *job, 
     if (lacking->count > 0 && invites_other_network(job)) {
         (void)printf("Warning: the other site is in another network, and samenet in its pg_hba "
                      "means that network.\n"
-                     "It will be missing these lines for clients at this site:\n");
+                     "Its pg_hba will be missing these lines for clients at this site:\n");
         samenet_print(lacking);
         (void)printf("To add them, press Ctrl-C, and run this command again with:");
         for (const struct node *at = own->first; at != NULL; at = at->next) {

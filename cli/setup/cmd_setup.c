@@ -346,7 +346,8 @@ static void advise_ttl(struct ctl *ctl)
         tree_get(root, "bootstrap.dcs.ttl") == NULL &&
         run_program(detect, kind, sizeof kind) == 0) {
         (void)printf("This is a virtual machine. With the default ttl of 2, a stall of 0.6 s "
-                     "causes a failover.\nUse 5, or 10 with live migration: sudo " CTL_NAME
+                     "causes a failover.\n"
+                     "Set ttl to 5, or to 10 with live migration: sudo " CTL_NAME
                      " edit-config -s ttl=5\n");
     }
 }
@@ -383,7 +384,7 @@ static enum status tell_of_losses(const struct setup *job, struct err *err)
         "\n",
         losses, losses, losses);
     if (cost != NULL) {
-        (void)printf("This was not set, because %s.\n", cost);
+        (void)printf("This value was not set automatically, because %s.\n", cost);
     }
     return STATUS_OK;
 }

@@ -44,9 +44,9 @@ static enum status refuse(
     return ERR(
         err, REFUSED,
         "the cluster \"%s\" already exists on %s, so nothing was changed here. To make this "
-        "machine a member, run `sudo " CTL_NAME " member %s %s=%s` on %s, and then the `join` "
-        "command that it prints here. To discard that cluster instead, run `sudo " CTL_NAME
-        " setup --undo` on each of its nodes",
+        "machine a member, run `sudo " CTL_NAME
+        " member %s %s=%s` on %s, and then run here the `join` command that it prints. To discard "
+        "that cluster instead, run `sudo " CTL_NAME " setup --undo` on each of its nodes",
         plan->scope, other->name, member_find(cluster, self->name) != NULL ? "replace" : "add",
         self->name, plan_host(self), other->name);
 }

@@ -141,9 +141,9 @@ static int check_stanza(const struct setup *job, const struct backups *ours)
         return status;
     }
     return ctl_error(
-        "these stanzas have the same database as %s, with newer WAL:%s. Each may be a promoted "
-        "standby cluster, or only a copy. Use --stanza to specify the one that was last in "
-        "production, even if that is %s",
+        "these stanzas have backups of the same PostgreSQL cluster as %s, with newer WAL:%s. Each "
+        "may be a promoted standby cluster, or only a copy. Use --stanza to specify the one that "
+        "was last in production, even if that is %s",
         own, text.data, own);
 }
 

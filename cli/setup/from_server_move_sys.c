@@ -141,7 +141,7 @@ static int stop_daemon(void *job)
 
     if (server_stop_with(server, "") != CTL_OK ||
         server_stop_with(server, PRODUCT_NAME) != CTL_OK || this_node_runs(PLAN_STORE_DIR)) {
-        return ctl_error("stop the daemon and its server, and run this command again");
+        return ctl_error("stop the daemon and its PostgreSQL server, and run this command again");
     }
     if (settle_read_own(server->ctl, &root, &err) != STATUS_OK) {
         return ctl_fail(&err);

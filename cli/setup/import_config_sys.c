@@ -185,7 +185,7 @@ enum status import_take(const struct imported *imported, struct err *err)
         return ERR(err, FULL, "out of memory");
     }
     if (chdir(dir) != 0) {
-        return ERR(err, IO, "could not enter \"%s\": %s", dir, strerror(errno));
+        return ERR(err, IO, "could not change to directory \"%s\": %s", dir, strerror(errno));
     }
     if (take_copies(err) != STATUS_OK ||
         rewrite(imported, MAIN_FILE, shared, &listens, err) != STATUS_OK ||

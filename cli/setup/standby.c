@@ -63,7 +63,8 @@ int standby_check(struct setup *job)
     }
     if (place_knock(member_field(offer, "address"), port, CTL_QUERY_MS) != 0) {
         return ctl_error(
-            "port %d on %s does not respond; open it to this site", port, meeting.from);
+            "port %d on %s does not respond; allow connections from this site in the firewalls",
+            port, meeting.from);
     }
     for (size_t i = 0; i < 2 * ARRAY_SIZE(foreign); i++) {
         const char *in = i % 2 == 0 ? "settings." : SERVER_OFFERED;

@@ -101,15 +101,16 @@ static enum stop_answer judge_layout(const struct stop_question *question, struc
         text_add(why, "no other node runs PostgreSQL; add a node");
     } else if (voters < 3 && !member_flag(member, "novote")) {
         text_add(
-            why, "keeping a majority without it requires three voters; add a node or a witness");
+            why,
+            "keeping a majority without that node requires three voters; add a node or a witness");
     } else if (is_strict(question->dynamic) && servers_left == 1) {
         text_add(
             why, "all commits would wait, because synchronous_mode_strict requires a replica; add "
                  "a node, or run `" CTL_NAME " edit-config -s synchronous_mode_strict=false`");
     } else if (names_own_standbys(question->dynamic) && !member_flag(member, "witness")) {
         text_add(
-            why, "commits may wait for it, because you set synchronous_standby_names yourself; "
-                 "check that manually, or use synchronous_mode");
+            why, "commits may wait for that node, because you set synchronous_standby_names "
+                 "yourself; check that manually, or use synchronous_mode");
     } else {
         return STOP_OK;
     }

@@ -91,7 +91,7 @@ static int undo(struct job *job)
         return CTL_FAILED;
     }
     (void)printf(
-        "When every node has gone back, run on one of them: " CTL_NAME " resume%s\n",
+        "When every node is back on the old version, run on one of them: " CTL_NAME " resume%s\n",
         drop_note(job) ? ""
                        : "\n"
                          "If that command reports this upgrade, add --force");
@@ -118,8 +118,8 @@ int back_run(struct job *job, bool has_prepared)
         server_read_version(job->node.upgrade.old_data) >= strtoul(job->to, NULL, 10)) {
         return ctl_error(
             "this node has no data from an older version. If it joined after the upgrade, run "
-            "`" CTL_NAME " member remove %s`, go back on the other nodes, and add this node again "
-                         "with empty directories",
+            "`" CTL_NAME " member remove %s`, run --back on the other nodes, and add this node "
+                         "again with empty directories",
             job->node.self.file.conf.name);
     }
     job->is_back_already = !has_left && (job->meeting.from != NULL ||
@@ -145,9 +145,10 @@ int back_run(struct job *job, bool has_prepared)
         return CTL_FAILED;
     }
     if (job->meeting.from == NULL && !upgrade_node_is_whole(&job->node)) {
-        return ctl_error("the new version has modified the old data on this node. Start on the "
-                         "replica that made a full copy. If that node has already gone back, wait "
-                         "until it is running: see `" CTL_NAME " list` there");
+        return ctl_error("the new version has modified the old data on this node. Run --back first "
+                         "on the replica that made a full copy. If that node is already back on "
+                         "the old version, wait until it is running: see `" CTL_NAME
+                         " list` there");
     }
     return operation_begin(&job->operation);
 }

@@ -164,7 +164,8 @@ static int go_on(struct job *job, struct job *fresh)
     struct err err;
 
     if (!is_whole(job)) {
-        return ctl_error("\"%s\" is damaged, so go back with --back", job->operation.journal);
+        return ctl_error(
+            "\"%s\" is damaged, so go back to the old version with --back", job->operation.journal);
     }
     gone_on = find_gone_on(job);
     if (gone_on != NULL && operation_step(&job->operation)->phase == OPERATION_FINAL) {
@@ -183,7 +184,8 @@ static int go_on(struct job *job, struct job *fresh)
     }
     if (!text_equal(job->to, fresh->to)) {
         return ctl_error(
-            "an upgrade to %s is in progress on this node. Continue it, or go back with --back",
+            "an upgrade to %s is in progress on this node. Continue it, or go back to the old "
+            "version with --back",
             job->to);
     }
     if (find_again(job) != CTL_OK) {

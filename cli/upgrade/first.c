@@ -125,9 +125,10 @@ static int meet(struct job *job, uint64_t patience_ms, const char *help)
 static int confirm(void *argument)
 {
     struct job *job = argument;
-    const char *question = job_is_back(job)
-                               ? "Everything written since the upgrade will be lost. Go back?"
-                               : "Writes will be unavailable for a short time. Continue?";
+    const char *question =
+        job_is_back(job)
+            ? "Everything written since the upgrade will be lost. Go back to the old version?"
+            : "Writes will be unavailable for a short time. Continue?";
 
     return job->force || prompt_confirm(question) ? CTL_OK : CTL_FAILED;
 }

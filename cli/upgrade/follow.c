@@ -192,7 +192,8 @@ static int start(void *argument)
                 job_is_back(job)
                     ? "When that daemon is running, start this node: sudo systemctl enable "
                       "--now " PRODUCT_NAME
-                    : "If it has exited, run it there again. Then run the same command here again");
+                    : "If that command has exited, run it there again. Then run the same command "
+                      "here again");
         }
         (void)has_come(job); /* A second run there holds the meetings again. */
         await_tell(&await, WAITING, job->first, job_help_there(job));
@@ -204,7 +205,7 @@ static int start(void *argument)
         "This node follows the primary%s\n",
         reuses(job) ? ", and keeps its tables"
         : text_equal(job->how, JOB_KEEP)
-            ? ". It makes a full copy, so its old data can be used to go back"
+            ? ". It makes a full copy, so its old data can be used to go back to the old version"
             : "");
     return CTL_OK;
 }

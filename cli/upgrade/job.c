@@ -67,7 +67,7 @@ static const char *help_here(const struct job *job)
     (void)snprintf(
         help, sizeof help, "run the same command again. %s run on every node: sudo " CTL_NAME " %s",
         job_is_back(job) ? "If a node is lost, start the daemon on the node where you started, and"
-                         : "To go back instead,",
+                         : "To go back to the old version instead,",
         job_command(job, "--back"));
     return help;
 }

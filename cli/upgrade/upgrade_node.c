@@ -392,7 +392,7 @@ static int run_with_logs(struct upgrade_node *node, upgrade_task *run)
     if (node->has_logs) {
         (void)fputs("The files that pg_upgrade wrote are in ", stderr);
         dirs_print_new(&node->upgrade, stderr);
-        (void)fputs(". Remove them before you try again.\n", stderr);
+        (void)fputs(". Remove these directories before you try again.\n", stderr);
     }
     return exit_status(status);
 }
@@ -749,8 +749,8 @@ int upgrade_node_forget(struct upgrade_node *node, bool force)
         if (node->upgrade.old_config[0] != '\0' && !dirs_config_is_shared(&node->upgrade)) {
             (void)printf(" and \"%s\"", node->upgrade.old_config);
         }
-        (void)printf(
-            ", with the old WAL and the old tablespace files. You cannot go back afterwards\n");
+        (void)printf(", with the old WAL and the old tablespace files. You cannot go back to the "
+                     "old version afterwards\n");
         if (!force && !prompt_confirm("Keep the new version?")) {
             return CTL_FAILED;
         }

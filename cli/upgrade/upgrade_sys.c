@@ -259,8 +259,9 @@ static enum status enter_parent(const struct upgrade *upgrade, struct err *err)
 {
     const char *parent = DIRS_PATH("%s/..", upgrade->new_data);
 
-    return chdir(parent) == 0 ? STATUS_OK
-                              : ERR(err, IO, "could not enter \"%s\": %s", parent, strerror(errno));
+    return chdir(parent) == 0
+               ? STATUS_OK
+               : ERR(err, IO, "could not change to directory \"%s\": %s", parent, strerror(errno));
 }
 
 static enum status link_entry(const char *path, const char *name, void *context, struct err *err)

@@ -111,7 +111,7 @@ static void say_what_to_do(const struct meeting *meeting, const struct meeting_c
         MEETING_MINUTES, call->command, meeting->address, has_file ? " --code-file FILE" : "",
         call->remark == NULL ? "" : call->remark);
     if (!has_file) {
-        (void)printf("It asks for this code: %s\n", meeting->code);
+        (void)printf("That command asks for this code: %s\n", meeting->code);
     }
     if (!has_file && call->secret != NULL) {
         (void)printf(
