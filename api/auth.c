@@ -135,8 +135,8 @@ const char *auth_text(enum auth_verdict verdict)
     case AUTH_PURPOSE:
         return "client certificate required: yours does not allow clientAuth, and is not a "
                "member's server certificate; set ctl.certfile to one with clientAuth. A node also "
-               "accepts its own ctl.certfile, so you may instead set that to this certificate on "
-               "every node, and reload";
+               "accepts its own ctl.certfile, so you may instead set ctl.certfile to your "
+               "certificate on every node, and reload";
     case AUTH_PAGE:
         return "Access is denied: a web page can make changes only if it came from this node and "
                "is authenticated";

@@ -207,9 +207,9 @@ static bool may_resume(struct exchange *exchange, const struct ha_view *view)
             answer_sentence(
                 exchange, 409,
                 "the primary is in a point-in-time recovery whose replay is paused, and `resume` "
-                "would discard the restored data; to keep it, first run SELECT "
-                "pg_wal_replay_resume() there; to discard it, first stop its PostgreSQL, and "
-                "reinit the node afterwards");
+                "would discard the restored data; to keep the data, first run SELECT "
+                "pg_wal_replay_resume() on the primary; to discard it, first stop its PostgreSQL, "
+                "and reinit the node afterwards");
             return false;
         }
     }
@@ -260,7 +260,7 @@ static void set_config(struct exchange *exchange, const struct ha_view *view, st
     if (cluster->system_identifier == 0 && sample_passwords_open_api(exchange->api->conf)) {
         answer_sentence(
             exchange, 403,
-            "a new cluster accepts no changes with a sample password: change "
+            "a new cluster accepts no changes while it uses a sample password: change "
             "restapi.authentication.password on every node, and restart the daemons");
         return;
     }

@@ -387,7 +387,7 @@ json_t *events_make_change(const struct show *show, const struct event_change *c
         add_line(
             event, "Missing",
             "any commits that the other cluster had not sent; `" CTL_NAME
-            " lost` shows them there after its demotion");
+            " lost` shows them on that cluster after it is demoted");
     }
     return event;
 }

@@ -570,13 +570,13 @@ static const struct metric own[] = {
         verdict, "0 if all is well, 1 if a node has a problem, 2 if clients are not served.",
         verdict),
     GAUGE(finding, "The number of active findings, by member, code and level.", NULL),
-    GAUGE(finding_accepted, "The number of those findings that are in accept_findings.", NULL),
+    GAUGE(finding_accepted, "The number of active findings that are in accept_findings.", NULL),
     GAUGE(failover_possible, "1 if a node would take over now, else 0.", failover_possible),
     GAUGE(failover_flawed, "1 if the next primary would refuse clients, else 0.", next_is_flawed),
     GAUGE(failover_bytes_at_risk, "WAL of commits that a failover would lose now.", bytes_at_risk),
     GAUGE(failover_slots_at_risk, "1 if a failover would lose a slot now, else 0.", slots_at_risk),
     GAUGE(
-        failover_replay_seconds, "How long the next primary would replay WAL first.",
+        failover_replay_seconds, "How long the next primary would replay WAL before its promotion.",
         failover_replay),
     GAUGE(replay_seconds, "How long this node would replay before a promotion.", replay_left),
     GAUGE(unarchived_bytes, "WAL of the primary that is not archived yet.", unarchived),
@@ -597,7 +597,9 @@ static const struct metric own[] = {
     GAUGE(
         backup_tested_timestamp_seconds,
         "When a restore test last passed on a member; 0 if none has.", tested),
-    GAUGE(backup_test_duration_seconds, "How long the restore of that test took.", test_duration),
+    GAUGE(
+        backup_test_duration_seconds,
+        "How long the restore took in the last restore test that passed.", test_duration),
     GAUGE(nodes_may_fail, "How many more voters can fail without losing the majority.", may_fail),
     GAUGE(losses_certain, "Losses of commits that no operator has acknowledged.", certain),
     GAUGE(losses_possible, "Possible losses that no operator has acknowledged.", possible),
@@ -622,11 +624,13 @@ static const struct metric own[] = {
     GAUGE(guard_rings, "How many mechanisms can stop PostgreSQL if its guard cannot.", rings),
     GAUGE(watchdog_failed, "1 if a required watchdog cannot be used, else 0.", watchdog_failed),
     GAUGE(cascading, "1 if this node streams from another replica, else 0.", cascading),
-    GAUGE(slots_unready, "1 if a failover to it would lose a logical slot.", slots_unready),
+    GAUGE(slots_unready, "1 if a failover to this node would lose a logical slot.", slots_unready),
     GAUGE(
         no_synchronous_replica, "1 if commits should wait for a replica, and do not.",
         no_sync_replica),
-    GAUGE(commits_wait, "1 if every commit waits for replicas that get no WAL.", commits_wait),
+    GAUGE(
+        commits_wait, "1 if every commit waits for replicas that are not receiving WAL.",
+        commits_wait),
     COUNTER(
         unconfirmed_commits, "Commits that did not wait for synchronous replicas.", unconfirmed),
 };

@@ -359,7 +359,7 @@ static void answer_ui(const struct server *server, struct conn *conn, const char
     char *text;
 
     if (file == NULL) {
-        answer_sentence(server, conn, 404, "the status page has no such file; it is at /ui");
+        answer_sentence(server, conn, 404, "the status page has no such file; the page is at /ui");
         return;
     }
     text = strdup(file->text);
@@ -755,8 +755,8 @@ void server_passed(struct server *server, uint64_t from, const char *bytes, size
         } else {
             tell(
                 server, &asker, 501, ANSWER_PLAIN,
-                "the member does not accept this request through another node: send it to its own "
-                "API address");
+                "the member does not accept this request through another node: send it directly to "
+                "the member's API address");
         }
     }
     passed_free(memory);

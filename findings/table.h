@@ -49,14 +49,15 @@ ROW(PAUSED_PRIMARY_SILENT, CLUSTER, WRONG, 0,
     "node")
 ROW(SETTING_SHARED, CLUSTER, WRONG, 0,
     "the cluster cannot form, because two nodes have the same {*setting}",
-    "change it on one of them, and restart that daemon; the comparison is case-insensitive")
+    "change that setting on one of the two nodes, and restart its daemon; the comparison is "
+    "case-insensitive")
 ROW(NO_QUORUM, CLUSTER, WRONG, 0, "{why_no_leader_is_elected}", "")
 ROW(NO_PRIMARY, CLUSTER, WRONG, 0, "no node is primary: {why}", "")
 ROW(NO_PRIMARY_YET, CLUSTER, WRONG, 0, "no node is primary yet: {step}", "")
 ROW(TWO_CLUSTERS, CLUSTER, WRONG, OUTAGE,
-    "the node at {*address} belongs to another cluster, and clients may write to both",
+    "the node at {*address} belongs to another cluster, and clients may write to both clusters",
     "decide which cluster to keep; then, on each node of the other cluster, stop the daemon, "
-    "empty raft.data_dir, and start the daemon")
+    "delete the contents of raft.data_dir, and start the daemon")
 ROW(ACCEPTED_CODE_UNKNOWN, CLUSTER, NOTE, 0,
     "accept_findings contains \"{*code}\", which is not a finding code in this version",
     "correct it with " CTL("edit-config"))
@@ -71,7 +72,7 @@ ROW(MEMBER_UNNAMED, MEMBER, WARNING, STATE,
 ROW(STORE_LOST, MEMBER, WARNING, STATE,
     "its Raft store was emptied or is outdated, so it is waiting for a majority to readmit it", "")
 ROW(DATA_OF_OTHER_CLUSTER, MEMBER, WARNING, STATE,
-    "its daemon exited, because its data directory belongs to another cluster",
+    "its daemon exited, because its PostgreSQL data directory belongs to another cluster",
     "if you do not need that data, move it away, and start the daemon")
 ROW(DAEMON_STOPPED, MEMBER, WARNING, STATE, WORDS_DAEMON_STOPPED, "start it again")
 ROW(DAEMON_UNREACHABLE, MEMBER, WARNING, STATE,
@@ -82,14 +83,14 @@ ROW(POOLER_HELD, MEMBER, WARNING, STATE,
     "psql -p 6432 -U pgbouncer pgbouncer -c RESUME")
 ROW(NAME_TAKEN, MEMBER, WARNING, STATE,
     "its settings use the same name as member \"{name}\"",
-    "choose a unique name, and restart its daemon")
+    "set a unique `name` in its settings, and restart its daemon")
 ROW(VERSION_TOO_OLD, MEMBER, WARNING, 0,
     "runs pgbaton {version}, but the other nodes require {previous_release} or later",
-    "stop its service, install the version that they run, and start it again")
+    "stop its service, install the version that the other nodes run, and start the service again")
 ROW(UPGRADE_AWAITS_MEMBER, MEMBER, NOTE, 0,
     "it last ran an older version, so features that require this version on all members are "
     "disabled",
-    "upgrade and start it, or if it is permanently gone, run " CTL("member remove {name}"))
+    "upgrade and start that node, or if it is permanently gone, run " CTL("member remove {name}"))
 
 TOPIC(DATA, "The data directory")
 ROW(PRIMARY_LOST_WAL, DATA, WRONG, 0,
@@ -134,7 +135,7 @@ ROW(ROWS_IN_DOUBT, DATA, WARNING, WRONG_ROWS,
     "accept_findings")
 ROW(FILE_UNREADABLE, DATA, WARNING, 0,
     "PostgreSQL cannot read \"{*file}\" in its data directory, so clones and rewinds fail",
-    "move it away, or change its owner")
+    "move that file out of the data directory, or change its owner")
 
 TOPIC(SNAPSHOT, "A former primary")
 ROW(WAL_NOT_COMPARED, SNAPSHOT, NOTE, 0,
@@ -250,7 +251,7 @@ ROW(PRIMARY_RECOVERY_PAUSED, PAUSE, WARNING, STATE,
     "if the data is correct, run `SELECT pg_wal_replay_resume()` there")
 ROW(PRIMARY_IN_RECOVERY, PAUSE, WARNING, STATE,
     "it is the primary, but its PostgreSQL was started manually as a read-only standby",
-    "restart it")
+    "restart its PostgreSQL")
 ROW(PAUSE_STUCK, PAUSE, WARNING, STATE,
     "the pause cannot {begin_or_end} on this node: {why}", "")
 ROW(PAUSE_NEEDS_NEW_GUARD, PAUSE, WARNING, STATE,
@@ -271,16 +272,16 @@ ROW(REPLAY_PAUSED, REPLICATION, WARNING, STATE,
     "its replay is paused", "run `SELECT pg_wal_replay_resume()` there")
 ROW(REPLAY_PAUSED_BY_HAND, REPLICATION, WARNING, STATE,
     "its replay is paused",
-    "if it has a recovery target, stop it and remove the target, because `pg_wal_replay_resume()` "
-    "would promote it; otherwise run that function")
+    "if it has a recovery target, stop its PostgreSQL and remove the target, because "
+    "`pg_wal_replay_resume()` would promote it; otherwise run that function")
 ROW(NO_WAL_FROM_SITE, REPLICATION, WARNING, STATE,
     WORDS_NO_WAL_FROM_SITE,
     "if neither cluster has a primary, run " CTL("promote-cluster") " on one of them; otherwise "
     "check this node's log")
 ROW(NO_WAL_SINCE_DEMOTION, REPLICATION, WARNING, STATE,
     "has received no WAL from the other cluster since its demotion",
-    "promote the other cluster; if that already has a primary and this persists, rebuild this "
-    "cluster")
+    "promote the other cluster; if that cluster already has a primary and this persists, rebuild "
+    "this cluster")
 ROW(DEMOTION_FAILS, REPLICATION, WARNING, STATE,
     "remains the primary, because it cannot follow the other cluster: {why};",
     "fix the cause, or run " CTL("promote-cluster"))
@@ -293,8 +294,9 @@ ROW(NOSTREAM_IN_VAIN, REPLICATION, WARNING, 0,
     "it streams despite its nostream tag, because there is no restore_command", "")
 ROW(WAITS_FOR_ARCHIVE, REPLICATION, WARNING, 0,
     "it is waiting for WAL from the current primary to appear in the archive",
-    "run SELECT pg_switch_wal() on the primary; if that does not help, check archive_command "
-    "there and restore_command here; only if both work, the archive has a gap: reinit this replica")
+    "run SELECT pg_switch_wal() on the primary; if that does not help, check archive_command on "
+    "the primary and restore_command on this replica; if both work, the archive has a gap: reinit "
+    "this replica")
 ROW(RESTARTS_FOR_SLOTS, REPLICATION, WARNING, 0,
     "the daemon is restarting its PostgreSQL to load copies of logical slots",
     "this is expected, so wait")
@@ -424,14 +426,15 @@ ROW(VIP_LINK_DOWN, LINK, WARNING, SHUTS_OUT | RANKS_LAST,
 
 TOPIC(LOCALE, "Locales")
 ROW(LOCALE_MISSING, LOCALE, WARNING, SHUTS_OUT | RANKS_LAST,
-    "one database refuses all logins here, because this machine is missing its locale{name};",
+    "at least one database refuses all logins here, because this machine is missing its "
+    "locale{name};",
     "install the locale, and restart PostgreSQL")
 
 TOPIC(SORT_ORDER, "The sort order of text")
 ROW(INDEXES_NEED_REBUILD, SORT_ORDER, WARNING, RISK,
-    "indexes of the database \"{*database}\"{more} were written with different sort orders of text, "
-    "so queries may miss rows, and unique indexes may accept duplicates",
-    "run REINDEX DATABASE there, and then {statement}")
+    "indexes of the database \"{*database}\"{more} were written with different sort orders of "
+    "text, so queries may miss rows, and unique indexes may accept duplicates",
+    "run REINDEX DATABASE in that database, and then {statement}")
 ROW(SORT_ORDER_DIFFERS, SORT_ORDER, WARNING, WRONG_ROWS | RISK,
     "it sorts text differently than the indexes of the database \"{*database}\"{more} expect, so "
     "queries here may miss rows",
@@ -473,10 +476,11 @@ ROW(OLD_WAL_UNARCHIVED, ARCHIVE, WARNING, 0,
     "take a new backup, because older ones cannot be recovered past this gap")
 ROW(OLD_WAL_REFUSED, ARCHIVE, WARNING, 0,
     "it has WAL from when it was the primary, and the archive does not accept that WAL",
-    "fix the archive soon, because a replica removes old WAL; the daemon's log has the error")
+    "fix the archive soon, because as a replica this node removes old WAL; the daemon's log has "
+    "the error")
 ROW(WAL_GIVEN_UP, ARCHIVE, WARNING, 0,
     "WAL up to {*file} was dropped before it was archived, to keep the disk from filling, so you "
-    "cannot restore past that gap until the next backup",
+    "cannot restore to a time between that gap and the next backup",
     "fix archiving if it is failing; a new backup starts automatically once archiving keeps up; a "
     "standby cluster that reads only the archive must be rebuilt")
 ROW(ARCHIVE_GAP, ARCHIVE, WARNING, 0,
@@ -491,7 +495,7 @@ ROW(ARCHIVE_LACKS_WAL, ARCHIVE, WARNING, 0,
     "if this persists, set standby_cluster.host, or restore a new backup")
 ROW(RESTORE_HANGS, ARCHIVE, WARNING, 0,
     "its restore_command is hung, so it receives no WAL",
-    "fix access to the archive, or remove the command and restart this node")
+    "fix access to the archive, or remove restore_command and restart this node")
 
 TOPIC(OVERFLOW, "Unarchived WAL")
 ROW(ARCHIVE_FILLS_DISK, OVERFLOW, WARNING, 0,
@@ -526,7 +530,7 @@ ROW(BACKUP_PROGRAM_MISSING, BACKUP, WARNING, 0,
     "install the package pgbackrest")
 ROW(BACKUP_DIRECTORY_MISSING, BACKUP, WARNING, 0,
     "the backup directory \"{directory}\" does not exist on this node",
-    "mount the same volume there as on the other nodes")
+    "mount the same volume at that path as on the other nodes")
 ROW(BACKUP_NOT_MOUNTED, BACKUP, WARNING, 0,
     "the backup directory \"{directory}\" has no subdirectory pgbaton/{stanza}",
     "mount its volume; if the volume is new, run " CTL("backup enable") " here")
@@ -541,14 +545,16 @@ ROW(BACKUP_STANZA_BROKEN, BACKUP, WARNING, 0,
     "the stanza {stanza} is missing archive.info or backup.info, so neither backups nor restores "
     "work",
     "put that file back if you have a copy; otherwise run " CTL("backup enable --stanza NEW")
-    " on each node, with a new name")
+    " on each node, where NEW is a new stanza name")
 ROW(BACKUP_REPOSITORY_FAILS, BACKUP, WARNING, 0,
     "a backup repository is unavailable on this node: {reason}" PRIVATE("{error}"), "")
 ROW(BACKUP_REPOSITORY_DIFFERS, BACKUP, WARNING, 0,
-    "its repository is missing the last backup of {primary}, so a failover would split the archive",
+    "its repository is missing the last backup of {primary}, so after a failover WAL would be "
+    "archived to a different repository",
     "use the same volume and the same pgbackrest.conf on both nodes")
 ROW(BACKUP_STANZA_FOREIGN, BACKUP, WARNING, 0,
-    "the stanza {stanza} belongs to another database, so it accepts neither WAL nor backups",
+    "the stanza {stanza} belongs to another PostgreSQL cluster, so it accepts neither WAL nor "
+    "backups",
     "set auto_backup.stanza to another name with " CTL("edit-config"))
 ROW(BACKUP_NEEDS_ARCHIVE_MODE, BACKUP, WARNING, 0,
     "backups require archive_mode, which is off on this node",
@@ -563,15 +569,16 @@ ROW(BACKUP_WINDOW_ENDED, BACKUP, WARNING, 0,
     "if no new backup starts automatically, run " CTL("backup now"))
 ROW(BACKUP_PAGES_DAMAGED, BACKUP, WARNING, 0,
     "the last backup found a damaged page in {file} on {node}",
-    "switch over to another node, run " CTL("backup now --full") " there, and if that finds no "
-    "damage, reinit the damaged node")
+    "switch over to another node, run " CTL("backup now --full") " on the new primary, and if that "
+    "backup finds no damage, reinit the damaged node")
 ROW(BACKUP_TIMELINE_FOREIGN, BACKUP, WARNING, 0,
     "another server archived timeline {timeline}, so the archive rejects this cluster's timeline "
     "with the same number",
     "stop that server, or restart it with archive_mode = off; then move {files} out of "
     "archive/{stanza}/{folder} in the repository")
 ROW(BACKUP_STANZA_SHARED, BACKUP, WARNING, 0,
-    "another cluster with a copy of this database wrote the backup {label} to the stanza {stanza}",
+    "another cluster with a copy of this cluster's data wrote the backup {label} to the stanza "
+    "{stanza}",
     "if both clusters are running, give the copy its own auto_backup.stanza, and remove the "
     "copy's backups with pgBackRest's `expire --set`")
 ROW(BACKUP_ROOM_SHORT, BACKUP, WARNING, 0,
@@ -592,11 +599,11 @@ ROW(ARCHIVE_OVERDUE, BACKUP, WARNING, 0,
 ROW(BACKUP_CIPHER_MISSING, BACKUP, WARNING, 0,
     "{*repository} stores backups and WAL unencrypted, although {other} is encrypted",
     "a stanza's cipher cannot be changed, so on each node set cipher-type, cipher-pass and a new "
-    "path for it in pgbackrest.conf, and run " CTL("backup enable {repository}"))
+    "path for that repository in pgbackrest.conf, and run " CTL("backup enable {repository}"))
 ROW(BACKUP_UID_DIFFERS, BACKUP, NOTE, 0,
     "the backups belong to uid {owner}, but PostgreSQL's user has uid {uid} here",
-    "if the other nodes use uid {owner}, stop that user's processes here, and change the user and "
-    "its local files to that uid. Do not change the owner on the share")
+    "if the other nodes use uid {owner}, stop the processes of PostgreSQL's user here, and change "
+    "that user and its local files to uid {owner}. Do not change the owner on the share")
 ROW(BACKUP_UID_UNKNOWN, BACKUP, NOTE, 0,
     "the backups belong to uid 65534, which NFS shows for an owner that it cannot translate, and "
     "PostgreSQL's user has uid {uid} here",
@@ -625,8 +632,8 @@ ROW(NO_BACKUP, BACKUP, NOTE, 0,
 
 TOPIC(BACKUP_WAL, "The WAL of a backup")
 ROW(BACKUP_MET_FILE_COPY, BACKUP_WAL, NOTE, 0,
-    "a database was created or moved during the backup that began at {time}, so it may have "
-    "incorrect rows after a restore from that backup",
+    "a database was created or moved during the backup that began at {time}, so that database may "
+    "have incorrect rows after a restore from that backup",
     "the primary repeats such a backup once; if this note persists, run " CTL("backup now"))
 
 TOPIC(SLOTS, "Logical slots")
@@ -653,7 +660,7 @@ ROW(SUBSCRIBERS_MAY_LACK, SLOTS, WARNING, 0,
     "subscribers_may_lack:{epoch} to accept_findings")
 ROW(SLOT_DIFFERS, SLOTS, WARNING, 0,
     "the logical slot \"{*slot}\" has a different plugin or database than `slots` specifies",
-    "change the settings, or drop the slot")
+    "correct `slots` in the configuration, or drop the slot")
 ROW(SUBSCRIBER_WAITS, SLOTS, WARNING, 0,
     "the subscriber of the slot \"{*slot}\" is waiting for \"{replica}\" in "
     "synchronized_standby_slots, which is lagging or not receiving WAL",
@@ -691,7 +698,7 @@ ROW(SLOT_ONLY_IN_SITE, SLOTS, WARNING, 0,
 TOPIC(DURABILITY, "What a failover or a power cut would lose")
 ROW(FSYNC_OFF, DURABILITY, WARNING, 0,
     "fsync is off: a power failure destroys its data, including commits that it has acknowledged;",
-    "turn it on")
+    "turn fsync on")
 ROW(SYNC_OVERRIDDEN, DURABILITY, WARNING, 0,
     "its command line overrides synchronous_commit or synchronous_standby_names, so a failover may "
     "lose commits",
@@ -728,7 +735,7 @@ ROW(TOO_FEW_SYNC_REPLICAS, DURABILITY, WARNING, 0,
 ROW(SOME_COMMITS_ASYNC, DURABILITY, WARNING, 0,
     "a role, database or subscription has a lower synchronous_commit (or settings too long to "
     "check), so a failover takes longer and may lose its commits",
-    "to find it, run \\drds and \\dRs+ in psql")
+    "to find that setting, run \\drds and \\dRs+ in psql")
 ROW(PRIMARY_ALONE, DURABILITY, WARNING, 0,
     "it is running alone, so no other node can take over",
     "start the other nodes")
@@ -795,7 +802,7 @@ ROW(READ_ONLY_BY_ALTER_SYSTEM, CLIENTS, WARNING, SHUTS_OUT | RANKS_LAST,
     "run ALTER SYSTEM RESET default_transaction_read_only there, and reload")
 ROW(READ_ONLY_BY_FILE, CLIENTS, WARNING, SHUTS_OUT | RISK,
     "clients cannot write, because {*file} sets default_transaction_read_only",
-    "remove it from that file, or from postgresql.parameters with " CTL("edit-config"))
+    "remove that setting from the file, or from postgresql.parameters with " CTL("edit-config"))
 ROW(CONNECTIONS_USED_UP, CLIENTS, WARNING, SHUTS_OUT | RISK,
     "new clients are refused, because {used} connections are in use, and max_connections allows "
     "{limit} for ordinary roles; the role \"{role}\" uses the most",
@@ -839,8 +846,8 @@ TOPIC(ON_EVENT, "Notifications")
 ROW(ON_EVENT_FAILED, ON_EVENT, NOTE, 0,
     "its on_event command failed with exit status {status}, so you might not be notified of a "
     "failover",
-    "check the daemon's log; this note clears when the command succeeds on that node, or is "
-    "removed")
+    "check the daemon's log; this note clears when the command succeeds on that node, or when "
+    "on_event is removed")
 
 TOPIC(POOLER, "PgBouncer")
 ROW(POOLER_NOT_ENABLED, POOLER, WARNING, 0,
@@ -857,7 +864,7 @@ ROW(POOLER_CLOSED, POOLER, WARNING, 0,
     CTL("check") " on that node")
 ROW(POOLER_HEADING_REPEATED, POOLER, WARNING, 0,
     "its PgBouncer refuses all logins after a reload or restart, because {place} repeats the "
-    "heading [pgbouncer], which resets all settings",
+    "section header [pgbouncer], which resets all settings",
     "delete that line, and run " CTL("pgbouncer enable") " on that node")
 ROW(POOLER_ROLE_NOT_KEPT, POOLER, WARNING, RISK,
     "the role that PgBouncer uses to look up passwords is not kept up to date: {why}", "")
@@ -866,14 +873,14 @@ ROW(POOLER_RULES_STALE, POOLER, WARNING, 0,
     "ones: {why}", "")
 ROW(POOLER_RULE_HIDES, POOLER, WARNING, 0,
     "its PgBouncer rejects clients that line {later} of the primary's pg_hba.conf allows, because "
-    "it does not support {what} in line {*line}",
+    "PgBouncer does not support {what} in line {*line}",
     "rewrite line {line} with plain names and a numeric network address, or move line {later} "
     "above it if that admits no unwanted clients")
 ROW(POOLER_RULE_REJECTS, POOLER, NOTE, 0,
     "its PgBouncer rejects all clients that line {*line} of the primary's pg_hba.conf may match, "
-    "because it does not support {what}",
-    "for clients that need PgBouncer, add a line above it with plain names, a numeric network "
-    "address and scram-sha-256")
+    "because PgBouncer does not support {what}",
+    "for clients that need PgBouncer, add a line above that one with plain names, a numeric "
+    "network address and scram-sha-256")
 
 /* These come first, because they explain findings of the next topic. */
 TOPIC(BY_HAND, "Edits of a generated pg_hba.conf")
@@ -935,10 +942,10 @@ ROW(LINE_STOPS_START, FILES, WARNING, SETTING,
     NOT_IN_EFFECT "{*file}:{line}: {why};", "correct this line, or PostgreSQL " WORDS_NO_START)
 ROW(LINE_COMMENTED_OUT, FILES, WARNING, SETTING,
     NOT_IN_EFFECT "{*file}:{line}: {why}; the line was commented out",
-    "correct it, then run reload")
+    "correct the line, then run reload")
 ROW(INCLUDE_MISSING, FILES, WARNING, SETTING, NOT_IN_EFFECT "{why}", "")
 
-TOPIC(PARAMETERS, "Settings that PostgreSQL refuses")
+TOPIC(PARAMETERS, "Settings that PostgreSQL rejects")
 ROW(AUTH_LINES_REFUSED, PARAMETERS, WARNING, SETTING, NOT_IN_EFFECT "postgresql.{why}", "")
 ROW(LIBRARY_REFUSED, PARAMETERS, WARNING, SETTING | RANKS_LAST,
     NOT_IN_EFFECT "postgresql.parameters.{*parameter}: PostgreSQL says: {why}", "")
@@ -955,8 +962,8 @@ ROW(SETTINGS_TAKEN_BACK, PARAMETERS, WARNING, SETTING,
 
 TOPIC(ALTER_SYSTEM, "What ALTER SYSTEM has set")
 ROW(ALTER_SYSTEM_TAKEN_BACK, ALTER_SYSTEM, WARNING, SETTING,
-    NOT_IN_EFFECT "the last ALTER SYSTEM change was reverted, because PostgreSQL did not start "
-    "with it: {why};",
+    NOT_IN_EFFECT "the ALTER SYSTEM changes since the last start were reverted, because PostgreSQL "
+    "did not start with them: {why};",
     "the reverted lines are in postgresql.auto.conf.refused, and a reload of the daemon clears "
     "this finding")
 ROW(LIBRARIES_TAKEN_BACK, ALTER_SYSTEM, WARNING, SETTING,
@@ -966,24 +973,24 @@ ROW(LIBRARIES_TAKEN_BACK, ALTER_SYSTEM, WARNING, SETTING,
 TOPIC(PROGRAMS, "Programs specified in the settings")
 ROW(BIN_DIR_EMPTY, PROGRAMS, WARNING, SETTING,
     NOT_IN_EFFECT "postgresql.bin_dir: the PostgreSQL binaries are not in that directory;",
-    "correct it, then run reload")
+    "correct that setting, then run reload")
 ROW(RESTORE_ENDS_SERVER, PROGRAMS, WARNING, SETTING,
     NOT_IN_EFFECT "restore_command: it makes PostgreSQL exit, because it cannot run a program or "
     "has a % that is not a placeholder;",
-    "correct it, then run reload")
+    "correct that setting, then run reload")
 ROW(RESTORE_LEFT_OUT, PROGRAMS, WARNING, SETTING,
     NOT_IN_EFFECT "restore_command: it hung during a change of primary;",
     "fix access to the archive, then run reload")
 ROW(PROGRAM_MISSING, PROGRAMS, WARNING, SETTING,
     NOT_IN_EFFECT "{*setting}: there is no program \"{program}\" here;",
-    "install it, then run reload")
+    "install the program, then run reload")
 
 TOPIC(TLS, "The cluster's own certificate authority")
 ROW(CERTIFICATE_NOT_RENEWED, TLS, WARNING, 0,
     "it cannot issue or renew its certificate: {why};",
     "fix the cause, and the daemon retries within seconds")
 ROW(MEMBER_WITHOUT_TLS, TLS, WARNING, 0,
-    "it requires TLS, but {*member} does not, so it may be unable to follow that node;",
+    "it requires TLS, but {*member} does not, so it may be unable to replicate from that node;",
     "use the same tls section on all nodes")
 ROW(TLS_NOT_VERIFIED, TLS, NOTE, 0,
     "it does not verify the certificates of the other nodes;",

@@ -25,7 +25,7 @@ SHARED(PAGES_DAMAGED, DATABASES, WARNING, WRONG, "database", WRONG_ROWS,
 SHARED(COLLATION_CHANGED, DATABASES, NOTE, WRONG, "database", 0,
     "the database \"{*database}\"{more} was created with a different version of the C library or "
     "ICU, so its indexes on text may miss rows",
-    "run REINDEX DATABASE there, and then ALTER DATABASE ... REFRESH COLLATION VERSION")
+    "run REINDEX DATABASE in that database, and then ALTER DATABASE ... REFRESH COLLATION VERSION")
 SHARED(PREPARED_TRANSACTION_OLD, DATABASES, NOTE, WARNING, "database", 0,
     "the prepared transaction {*xid}{more} has been open for more than five minutes; it holds its "
     "locks, and keeps VACUUM from removing dead rows",
@@ -50,11 +50,12 @@ SHARED(PASSWORD_EXPIRED, DATABASES, NOTE, NOTE, "database", 0,
 TOPIC(MACHINE, "The machine")
 SHARED(SERVER_CERTIFICATE_EXPIRED, MACHINE, WARNING, WRONG, "certificate", SHUTS_OUT | RANKS_LAST | RISK,
     "the TLS certificate of its PostgreSQL has expired, so clients that verify it cannot connect",
-    "replace the file in ssl_cert_file, and run SELECT pg_reload_conf()")
+    "replace the certificate in ssl_cert_file (and ssl_key_file, if the key is new), and run "
+    "SELECT pg_reload_conf()")
 SHARED(DISK_UNWRITABLE, MACHINE, WARNING, WRONG, "disk", 0,
     "nothing can be written to {*setting}: {why};",
     "check `dmesg` for disk errors, fix the disk, and reboot the machine. Do this one node at a "
-    "time, replicas first: a daemon that cannot write its log cannot take part in a change of "
+    "time, replicas first: a daemon that cannot write its Raft log cannot take part in a change of "
     "primary")
 SHARED(DISK_NEARLY_FULL, MACHINE, WARNING, WRONG, "disk space", RISK,
     "the disk of {*setting} is more than 95 % full, and a full disk stops this node{outlook}",
@@ -104,12 +105,12 @@ SHARED(DAEMON_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "install the newest one on all nodes")
 SHARED(C_LIBRARIES_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "C library versions differ: {versions}",
-    "PostgreSQL uses this library to sort text, so after a failover indexes on text may miss "
-    "rows; upgrade all nodes to the same operating system release, and run REINDEX as soon as the "
-    "primary has it")
+    "PostgreSQL uses this library to sort text, so after a failover indexes on text may miss rows; "
+    "upgrade all nodes to the same operating system release, and run REINDEX as soon as the "
+    "primary runs that release")
 SHARED(POSTGRESQL_UPDATE_PENDING, LAYOUT, NOTE, WARNING, "PostgreSQL", 0,
     "{major}.{running} is running here, but {major}.{installed} is installed",
-    "when it is installed on all nodes, run " CTL("{restart_command}"))
+    "when the new version is installed on all nodes, run " CTL("{restart_command}"))
 SHARED(SERVER_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     "PostgreSQL versions differ: {versions};",
     "install the newest one on all nodes, and then run " CTL("restart CLUSTER"))
@@ -147,14 +148,15 @@ ROW(HEALTH_CHECKS_FIND_TWO, CHECK_CLUSTER, WRONG, OUTAGE,
     "stop the daemon of the node that the others do not list as Leader, and keep its data "
     "directory until you have saved what was written there")
 ROW(NAME_SHARED, CHECK_CLUSTER, WRONG, 0,
-    "{address} and {other_address} have the same name",
+    "{address} and {other_address} have the same member name",
     "set a unique `name` in the settings of one of them, and run `systemctl restart pgbaton` there")
 ROW(NOT_A_MEMBER, CHECK_CLUSTER, WRONG, 0,
     "its daemon is running, but it is not a member of the cluster",
     "see the lines about the network, and `journalctl -u pgbaton` there")
 ROW(MEMBER_REMOVED, CHECK_CLUSTER, WRONG, 0,
     "its daemon is running, but it was removed from the cluster",
-    "stop it; to let it join again, empty its raft.data_dir and start it")
+    "stop its daemon; to let the node join again, delete the contents of its raft.data_dir, and "
+    "start the daemon")
 ROW(MEMBER_UNHEARD, CHECK_CLUSTER, WRONG, 0,
     "the other nodes cannot reach it",
     "run `systemctl start pgbaton` there; if it is permanently gone, run "
@@ -166,8 +168,8 @@ ROW(API_UNREACHABLE, CHECK_CLUSTER, WRONG, 0,
 ROW(PEER_UNCONNECTED, CHECK_CLUSTER, WRONG, 0,
     "has no connection to {*address}: {why}",
     "both nodes need the same scope and raft.password, valid certificates, and open firewall "
-    "ports; if the connection is refused, check raft.bind_addr there, and make sure that "
-    "/etc/hosts there does not map this name to 127.0.1.1")
+    "ports; if the connection is refused, check raft.bind_addr on the other node, and make sure "
+    "that its /etc/hosts does not map its host name to 127.0.1.1")
 ROW(MEMBERS_MISSING, CHECK_CLUSTER, WARNING, 0,
     "the settings list {nodes} nodes, but the cluster has {members} members",
     "if a node has not joined yet, start its daemon; if one was permanently removed, run "
@@ -191,7 +193,7 @@ ROW(ARCHIVE_CAN_STOP_DATABASE, CHECK_CLUSTER, NOTE, 0,
     "to allow a gap in the archive instead, run " CTL("edit-config -s auto_backup.allow_gap=true"))
 ROW(CLOCKS_DIFFER, CHECK_CLUSTER, WARNING, 0,
     "the clock of {node} is {seconds} s ahead of the clock of {other_node}",
-    "synchronize them with a time service: install the package chrony")
+    "synchronize the clocks with a time service: install the package chrony")
 ROW(STORED_SETTING_INVALID, CHECK_CLUSTER, WARNING, 0,
     "{why}", "correct it with " CTL("edit-config"))
 ROW(SUSPENSION_IMPOSSIBLE, CHECK_CLUSTER, WARNING, 0,
@@ -200,12 +202,12 @@ ROW(SUSPENSION_IMPOSSIBLE, CHECK_CLUSTER, WARNING, 0,
     "are terminated",
     "suspension requires Linux 5.14 or newer with cgroup v2, and a service with `Delegate=yes`, "
     "like the packaged one. If the machine meets these requirements, restart the service, which "
-    "also restarts PostgreSQL. If it cannot, set retry_timeout: 0 to disable suspension and this "
+    "also restarts PostgreSQL. Otherwise set retry_timeout: 0 to disable suspension and this "
     "warning, and set a ttl longer than the network outages that the primary should survive")
 ROW(FINDINGS_LEFT_OUT, CHECK_CLUSTER, NOTE, 0,
     "{count} more findings did not fit in the daemons' reports; none is more severe than those "
     "shown",
-    "fix these, and check again")
+    "fix the findings shown, and check again")
 ROW(SUSPENSION_NEEDS_RESTART, CHECK_CLUSTER, NOTE, 0,
     "not in effect until PostgreSQL is restarted, which is not urgent. Until then, if this node "
     "is the primary and has no majority for one ttl, PostgreSQL is stopped and all sessions are "
@@ -219,14 +221,14 @@ ROW(LOGINS_NOT_HELD, CHECK_CLUSTER, NOTE, 0,
 ROW(LOGIN_HOLD_OFF, CHECK_CLUSTER, NOTE, 0,
     "logins at the VIP are refused while the primary changes, because vip_hold_logins is off on "
     "{members}",
-    "run `pgbatonctl settings set vip_hold_logins=true` there to make logins wait for the next "
-    "primary")
+    "run `pgbatonctl settings set vip_hold_logins=true` on those nodes to make logins wait for the "
+    "next primary")
 
 TOPIC(CHECK_HERE, "Only in `check`: the machine on which it runs")
 ROW(SETTING_INVALID, CHECK_HERE, WRONG, 0, "{what_is_wrong_in_the_settings}", "")
 ROW(SETTING_DOUBTFUL, CHECK_HERE, WARNING, 0, "{what_should_change_in_the_settings}", "")
 ROW(NAME_IN_USE, CHECK_HERE, WRONG, 0,
-    "{other_address} already uses this name, and this node is {address}",
+    "{other_address} already uses this member name, and this node is {address}",
     "set a unique `name` in this node's settings")
 ROW(ADDRESS_LOOPBACK, CHECK_HERE, WRONG, 0,
     "{*setting}: \"{host}\" is a loopback address, which the other nodes cannot reach",
@@ -238,16 +240,16 @@ ROW(ADDRESS_FOREIGN, CHECK_HERE, WRONG, 0,
 ROW(ADDRESS_FORWARDED, CHECK_HERE, WARNING, 0,
     "{*setting}: {host} is not an address of this machine, so the settings may be those of another "
     "node",
-    "unless it is forwarded to this machine, change `name` and the addresses in the settings; this "
-    "machine has {addresses}")
+    "unless that address is forwarded to this machine, change `name` and the addresses in the "
+    "settings; this machine has {addresses}")
 ROW(ADDRESS_CHANGED, CHECK_HERE, WRONG, 0,
     "{*setting}: {host} is no longer an address of this machine, which now has {addresses}",
     "the cluster identifies this node by raft.self_addr, so first read \"New addresses\" in "
     "docs/membership.md. If this machine is a clone, keep its daemon stopped")
 ROW(ADDRESS_CHANGED_OR_FORWARDED, CHECK_HERE, WARNING, 0,
     "{*setting}: {host} is not an address of this machine, which has {addresses}",
-    "unless it is forwarded to this machine or listed in the other nodes' raft.moved_addrs, follow "
-    "\"New addresses\" in docs/membership.md")
+    "unless that address is forwarded to this machine or listed in the other nodes' "
+    "raft.moved_addrs, follow \"New addresses\" in docs/membership.md")
 ROW(PARTNER_MAY_HAVE_MOVED, CHECK_HERE, WRONG, 0,
     "{*address} cannot be reached: {why}",
     "if that node has a new address too, keep raft.partner_addrs and follow \"New addresses\" in "
@@ -318,8 +320,9 @@ ROW(REWIND_ROLE_REFUSED, CHECK_HERE, WARNING, 0,
     "{advice}")
 ROW(SERVER_SLOW, CHECK_HERE, WARNING, 0,
     "a login as \"{*role}\" from this node takes {ms} ms, and the daemon's logins time out after "
-    "3 s, so while this persists it cannot rewind or clone from there",
-    "check the load of both machines, and the services that pg_hba uses there, such as LDAP")
+    "3 s, so while this persists, this node cannot be rewound or cloned from that member",
+    "check the load of this machine and of that member, and the services that the member's pg_hba "
+    "uses, such as LDAP")
 ROW(SERVICE_DISABLED, CHECK_HERE, WARNING, 0,
     "the daemon does not start at boot",
     "`systemctl enable pgbaton`")
@@ -330,7 +333,7 @@ ROW(POSTGRESQL_SERVICE_ENABLED, CHECK_HERE, WARNING, 0,
 ROW(SAMENET_MOVED, CHECK_HERE, NOTE, 0,
     "samenet in pg_hba means the networks of these nodes, so it does not admit clients in the "
     "network of {other_cluster}",
-    "to allow them, run " CTL("admit NET") " on a node, with their network as NET")
+    "to allow those clients, run " CTL("admit NET") " on a node, with their network as NET")
 ROW(HAPROXY_LACKS_NODE, CHECK_HERE, WRONG, 0,
     "its configuration here does not list this node, so clients could not reach this node as the "
     "primary",
@@ -351,7 +354,7 @@ ROW(POOLER_CLIENTS_WAIT, CHECK_HERE, WRONG, 0,
     "pool, or cannot reach the primary",
     "if the primary is up, run SHOW POOLS on PgBouncer's admin console; RESUME ends a pause")
 ROW(POOLER_CONSOLE_CLOSED, CHECK_HERE, WARNING, 0,
-    "at {*host}: the daemon cannot pause it before a planned change: {why}",
+    "at {*host}: the daemon cannot pause PgBouncer before a planned change of primary: {why}",
     "`systemctl start pgbouncer`; or correct the pgbouncer section of the settings, and "
     "admin_users in pgbouncer.ini")
 ROW(POOLER_IN_SESSION_MODE, CHECK_HERE, WARNING, 0,
@@ -368,12 +371,12 @@ ROW(POOLER_RETRIES_LONG, CHECK_HERE, WARNING, 0,
     "{first}put net.ipv4.tcp_retries2 = 5 into /etc/sysctl.d/60-" PRODUCT_NAME ".conf, and run "
     "`sysctl --system`")
 ROW(POOLER_USER_TIMEOUT, CHECK_HERE, NOTE, 0,
-    "at {*host}: tcp_user_timeout also disconnects healthy sessions, such as a large COPY that waits "
-    "for a lock",
-    "remove it from pgbouncer.ini, put net.ipv4.tcp_retries2 = 5 into /etc/sysctl.d/60-" PRODUCT_NAME
-    ".conf, and run `sysctl --system`")
+    "at {*host}: tcp_user_timeout also disconnects healthy sessions, such as a large COPY that "
+    "waits for a lock",
+    "remove tcp_user_timeout from pgbouncer.ini, put net.ipv4.tcp_retries2 = 5 into "
+    "/etc/sysctl.d/60-" PRODUCT_NAME ".conf, and run `sysctl --system`")
 ROW(POOLER_LOGIN_FAILS, CHECK_HERE, WRONG, 0,
-    "at {*host}: a login through it does not reach the primary: {why}",
+    "at {*host}: a login through PgBouncer does not reach the primary: {why}",
     "if the primary is up, see `journalctl -u pgbouncer`; " CTL("pgbouncer enable") " rewrites "
     "PgBouncer's configuration")
 ROW(POOLER_PORT_CLOSED, CHECK_HERE, WARNING, 0,
@@ -398,16 +401,16 @@ ROW(POOLER_MIXES_STATEMENTS, CHECK_HERE, NOTE, 0,
     "use PgBouncer 1.21 or later with max_prepared_statements, or turn prepared statements off in "
     "each driver")
 ROW(POOLER_POOLS_TOO_LARGE, CHECK_HERE, NOTE, 0,
-    "at {*host}: with these pool sizes on all nodes, it can open {count} connections in total, "
-    "but max_connections is {most}",
+    "at {*host}: with these pool sizes, the PgBouncers of all nodes can open {count} connections "
+    "in total, but max_connections is {most}",
     "lower max_db_connections in PgBouncer, or raise max_connections")
 ROW(POOLER_NOT_FREED, CHECK_HERE, NOTE, 0,
-    "at {*host}: if the primary's machine is lost, its pool stays full until the kernel times out "
-    "the connections to that node",
+    "at {*host}: if the primary's machine is lost, PgBouncer's pool stays full until the kernel "
+    "times out the connections to that node",
     "{advice}")
 ROW(POOLER_LOGIN_RETRY_LONG, CHECK_HERE, NOTE, 0,
-    "at {*host}: after a crash of PostgreSQL it may refuse clients for {seconds} s",
-    "server_login_retry = 0.1 shortens that")
+    "at {*host}: after a crash of PostgreSQL, PgBouncer may refuse clients for {seconds} s",
+    "set server_login_retry = 0.1 in pgbouncer.ini to shorten that time")
 
 /* clang-format on */
 #endif

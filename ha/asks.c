@@ -91,8 +91,8 @@ static const char *why_keep(const struct ha *ha, uint64_t node)
                      "`" CTL_NAME " list` shows why none has, and what to do";
     }
     if (sync_is_wanted(ha) && ha->dynamic.sync_strict && is_last_standby(ha, node)) {
-        return "it is the only replica, so all commits would block: first add another one, or run "
-               "edit-config -s synchronous_mode_strict=false";
+        return "it is the only replica, so all commits would block: first add another replica, or "
+               "run edit-config -s synchronous_mode_strict=false";
     }
     if (ha->cluster.phase == CLUSTER_REVOKED && ha->leader.no_grant_reason[0] != '\0') {
         return "a member can be removed only while there is a primary: `" CTL_NAME
@@ -336,8 +336,8 @@ static bool may_be_decided(const struct ha *ha)
 static const char *why_unknown(const struct ha *ha, const struct ha_ask *ask)
 {
     if (may_be_decided(ha) || (era_needs_failover(ha) && ask->was_sent)) {
-        return WORDS_UNKNOWN ": the change may still take effect, so check for that before you "
-                             "repeat it";
+        return WORDS_UNKNOWN
+            ": the change may still take effect, so check whether it did before you repeat it";
     }
     if (era_needs_failover(ha)) {
         return "nothing was changed: the running members cannot elect a leader; `" CTL_NAME

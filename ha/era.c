@@ -238,7 +238,7 @@ static const char *plan_failover(const struct ha *ha, struct ha_era *era)
         return NOT_QUIET;
     }
     if (ha->settings.novote) {
-        return "a node with the tag novote cannot become the primary: specify another one";
+        return "a node with the tag novote cannot become the primary: specify another node";
     }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {
         if (ha->raft.members[i].id != ha->self) {

@@ -144,9 +144,10 @@ const char *era_judge_successor(const struct ha *ha, struct ha_era *era)
     text_print(
         era->why, sizeof era->why,
         "nothing was changed: the cluster continued without this node, and runs at %s. This "
-        "command would stop it and discard its commits. To rejoin it, stop the daemon here, empty "
-        "raft.data_dir and start it. Only if that cluster can no longer serve, stop the daemon "
-        "there, and run `" CTL_NAME " recover " ERA_DISCARD_OPTION "` here",
+        "command would stop that cluster and discard its commits. To rejoin it, stop the daemon "
+        "here, delete the contents of raft.data_dir, and start the daemon. Only if that cluster "
+        "can no longer serve, stop the daemon there, and run `" CTL_NAME
+        " recover " ERA_DISCARD_OPTION "` here",
         ha->raft.successor);
     return era->why;
 }
@@ -161,7 +162,7 @@ void era_judge_newer(const struct ha *ha, struct ha_era *era)
             era->why, sizeof era->why,
             "nothing was changed: \"%s\" has commits that are newer than the data of this node. "
             "`" CTL_NAME " list` shows the node with the newest data, and the command for it. To "
-                         "discard those commits, add " ERA_DISCARD_OPTION,
+            "discard those commits, add " ERA_DISCARD_OPTION,
             newer->member.name);
     } else if ((ha->raft.retired && era_find_unserved(ha) == NULL) || has_missed_era(ha)) {
         era->discards = true;

@@ -199,7 +199,7 @@ static void note_applied(struct ha *ha, const struct command *command)
             (unsigned long long)ha->cluster.config_version,
             is_first_of_another(ha)
                 ? ", from the bootstrap.dcs of another node; this node's bootstrap.dcs differs and "
-                  "has no effect: apply what is missing with edit-config"
+                  "has no effect: apply the missing settings with edit-config"
                 : "");
         return;
     case COMMAND_REQUEST_SET:

@@ -113,8 +113,9 @@ static void end_compare(const struct archive_turn *turn, const struct archive_re
     case ARCHIVE_NEEDLESS:
         archive_say(
             turn, ARCHIVE_LOG_WARNING,
-            "the archive rejects %s, so it presumably has this file; with a restore_command the "
-            "daemon could check that: %s",
+            "the archive rejects %s but accepts other files, so it presumably has this file "
+            "already, and the file is skipped; set a restore_command so that the daemon can verify "
+            "this: %s",
             backlog->name, backlog->why);
         break;
     }
@@ -213,7 +214,7 @@ static void take_file(
         pass_file(turn);
     } else if (found->place == ARCHIVE_IS_REMOVED) {
         /* The replicas remove WAL whether it is archived or not. */
-        note_gap(turn, "this node has removed it");
+        note_gap(turn, "this node has already removed that file");
         pass_file(turn);
     } else if (backlog->command != ARCHIVE_COMMAND_EMPTY) { /* Otherwise the archiving is paused. */
         offer(turn);
@@ -259,7 +260,9 @@ void archive_end_partial(
     if (result->outcome == ARCHIVE_DONE) {
         archive_say(
             turn, ARCHIVE_LOG_INFO,
-            "%s is not archived, because the command fails and no recovery reads it", task->name);
+            "%s is not archived, because archive_command fails, and recovery does not need this "
+            "file",
+            task->name);
     } else {
         archive_say(turn, ARCHIVE_LOG_WARNING, "%s", result->why);
     }

@@ -134,7 +134,8 @@ static void send_at_stop(const struct archive_turn *turn, struct pg_position fil
         archive->note.oldest.timeline != 0) {
         archive_say(
             turn, ARCHIVE_LOG_INFO,
-            "a restart or a reboot is queued, so the WAL from %s on is archived after the start",
+            "a restart or a reboot is queued, so the WAL from %s on is archived when the daemon "
+            "starts again",
             name);
         archive->last_wal.stage = ARCHIVE_LAST_WAL_IS_OWED;
         archive->note.owes_last_wal = true;
@@ -142,7 +143,7 @@ static void send_at_stop(const struct archive_turn *turn, struct pg_position fil
     } else if (left_ms == 0 || archive->watch.has_hung) {
         archive_say(
             turn, ARCHIVE_LOG_WARNING, "%s is left for the next primary to archive: %s", name,
-            left_ms == 0 ? "the stop cannot wait any longer" : "archive_command hangs");
+            left_ms == 0 ? "the shutdown cannot wait any longer" : "archive_command is hung");
     } else {
         archive_say(
             turn, ARCHIVE_LOG_INFO,

@@ -176,8 +176,8 @@ static void await_backlog(const struct archive_turn *turn)
     if (!is_foreign && archive->note.gap[0] != '\0') {
         refuse(
             turn,
-            "the archive may lack %s, so the other cluster would lose commits: take a new backup "
-            "of this node, and restore it there",
+            "the archive may be missing %s, so the other cluster would lose commits: take a new "
+            "backup of this node, and restore it there",
             archive->note.gap);
     } else if (is_foreign || archive->backlog.done_timeline == turn->facts->position.timeline) {
         decide(turn, ARCHIVE_GO_ON);
@@ -236,7 +236,8 @@ static void judge_pause(const struct archive_turn *turn, const struct archive_ar
     } else if (archiver->keep_bytes <= needed_bytes) {
         archive_say(
             turn, ARCHIVE_LOG_INFO,
-            "the shutdown will wait for archiving, because wal_keep_size may not cover the rest");
+            "the shutdown will wait for archiving, because wal_keep_size may be too small to keep "
+            "the unarchived WAL");
         decide(turn, ARCHIVE_GO_ON);
     } else {
         enter(turn, ARCHIVE_BEGINS_PAUSE);
@@ -407,7 +408,9 @@ void archive_end_pause(
     struct archive_stop *stop = &turn->archive->stop;
 
     if (task->kind == ARCHIVE_RESUME_ARCHIVER && result->outcome != ARCHIVE_DONE) {
-        archive_say(turn, ARCHIVE_LOG_ERROR, "archive_command is still empty: %s", result->why);
+        archive_say(
+            turn, ARCHIVE_LOG_ERROR,
+            "archive_command was cleared for a shutdown, and is still empty: %s", result->why);
         stop->is_paused = turn->facts->is_primary; /* The next tick tries again. */
     }
     if (stop->must_resume) {

@@ -326,7 +326,7 @@ static void tell_expiry(
     };
     const struct backups_item *oldest = backups_oldest(found);
     char more[48] = "has";
-    char rest[2 * WHEN_SIZE] = "no backup of this database is left";
+    char rest[2 * WHEN_SIZE] = "no backup of this cluster is left";
     char time[WHEN_SIZE];
 
     if (count > 1) {

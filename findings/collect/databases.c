@@ -103,7 +103,7 @@ bool databases_read(
         return false;
     }
     if (!text_equal(more, "0")) {
-        text_print(others, sizeof others, " (like %s more)", more);
+        text_print(others, sizeof others, " (and %s more)", more);
     }
     finding_make(finding, questions[place].code, subject, others);
     return true;

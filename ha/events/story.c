@@ -168,7 +168,7 @@ void story_add_writes(const struct event_change *change, struct text *out)
     }
     text_add(out, change->head.id == 0 ? " so far" : "");
     if (change->outage.is_minimum) {
-        text_add(out, ". No running daemon saw when they stopped");
+        text_add(out, ". No running daemon saw when the writes stopped");
     }
     if (change->outage.last_commit_wall_ms != 0) {
         text_add(out, ", and the last known commit was at ");

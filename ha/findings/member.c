@@ -237,8 +237,8 @@ static void collect_broken(const struct ha_status *status, struct findings *foun
         status->wants_clone ? "it is waiting to be cloned"
         : findings_find(found, FINDING_CLONE_HELD_BACK, &held)
             ? held.text
-            : "if this cannot be fixed, and you do not need that data, move it away, and the node "
-              "is cloned");
+            : "if this cannot be fixed, and you do not need that data, move the data directory "
+              "away, and the node is cloned");
 }
 
 static void collect_data(

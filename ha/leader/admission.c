@@ -46,12 +46,13 @@ static const struct cluster_member *find_rival(
 static const char *remedy(uint32_t code)
 {
     if (code == CODE_FULL) {
-        return "remove another one first: " CTL_NAME " member remove NAME";
+        return "remove another member first: " CTL_NAME " member remove NAME";
     }
     return code == CODE_TOO_OLD
                ? "install the version that the other nodes have"
-               : "set a unique one in this node's settings and restart its daemon, or, if it "
-                 "replaces that member, remove the old one first: " CTL_NAME " member remove NAME";
+               : "set a unique value in this node's settings and restart its daemon, or, if this "
+                 "node replaces that member, remove the old one first: " CTL_NAME
+                 " member remove NAME";
 }
 
 static void note_refusal(struct ha *ha, uint64_t leader, uint32_t code, const char *text)

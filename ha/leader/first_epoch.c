@@ -105,7 +105,7 @@ static void explain_no_initdb(struct ha *ha)
 
     text_init(&text, reason, sizeof reason);
     if (why_failed != NULL) {
-        text_addf(&text, "correct this: %s", why_failed);
+        text_addf(&text, "fix this error: %s", why_failed);
     } else {
         text_add(
             &text, "start a node that has an empty data directory and a bootstrap section in its "
@@ -228,7 +228,7 @@ void first_epoch_tick(struct ha *ha)
     find_untold_primary(ha, writable != 0 || ha->dynamic.standby_cluster, reason, sizeof reason);
     if (several) {
         leader_say_no_grant(
-            ha, "more than one PostgreSQL is writable: stop all except the right one");
+            ha, "more than one PostgreSQL is writable: stop all except the intended primary");
     } else if (reason[0] != '\0') {
         /* Most often it answers in a moment. */
         if (time_since(ha->now_ms, ha->leader.bootstrap_ms) >= BOOTSTRAP_WAIT_MS) {

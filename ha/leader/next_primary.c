@@ -174,7 +174,7 @@ static void grant(struct ha *ha, uint64_t node, enum basis basis, const char *re
         command.cover = CLUSTER_COVER_NONE; /* Each proof rests on positions. */
         text_print(
             command.proof, sizeof command.proof,
-            WORDS_PROOF_NONE "\"%s\" has different WAL than \"%s\", because a primary lost some",
+            WORDS_PROOF_NONE "\"%s\" has different WAL than \"%s\", because a primary lost WAL",
             ha_name(ha, node), ha->cluster.served.name);
     }
     if (leader_propose(ha, &command)) {
@@ -532,7 +532,8 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
     if (silent != 0) {
         text_print(
             reason, sizeof reason,
-            "start the daemon of \"%s\", or fix the network to it: the primary is running there",
+            "start the daemon of \"%s\", or fix the network to it: the primary is running on that "
+            "node",
             ha_name(ha, silent));
         leader_say_no_grant(ha, reason);
         return;
@@ -556,8 +557,8 @@ static void choose(struct ha *ha, struct choose_input *input, enum basis basis)
     if (unguarded != 0) {
         text_print(
             reason, sizeof reason,
-            "start the daemon of \"%s\", or stop its PostgreSQL: it may still accept writes, and "
-            "nothing there can fence it",
+            "start the daemon of \"%s\", or stop its PostgreSQL, which may still accept writes and "
+            "cannot be fenced automatically",
             ha_name(ha, unguarded));
         leader_say_no_grant(ha, reason);
         nobody_can(ha, fenced); /* It may have stopped, and its node be out of the membership. */

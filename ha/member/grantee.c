@@ -93,8 +93,9 @@ static const char *why_refused(const struct ha *ha)
         return NULL;
     }
     if (end->lsn == 0) {
-        return may_lack_commits(ha) ? "the end of its WAL could not be read, so it may lack commits"
-                                    : NULL;
+        return may_lack_commits(ha)
+                   ? "the end of its WAL could not be read, so it may be missing commits"
+                   : NULL;
     }
     /* It had that much before its promotion, which drops a record that it has only in part. */
     if (end->lsn < grant->start.lsn && !is_promoted(ha)) {

@@ -174,7 +174,7 @@ const char *space_why_kept(const struct ha *ha)
         return "no primary with undamaged data is running";
     }
     if (!standby_has_nothing_of_its_own(ha)) {
-        return "it may have commits that the primary lacks";
+        return "it may have commits that the primary is missing";
     }
     if (why_no_fit(ha) != NULL) {
         return why_no_fit(ha);

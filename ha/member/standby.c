@@ -432,7 +432,7 @@ static void follow(struct ha *ha)
     if (writable) {
         action_stop_server(
             ha, PG_STOP_KILL,
-            ha_is_granted(ha) ? "the cluster follows another one"
+            ha_is_granted(ha) ? "the cluster follows another cluster"
                               : "another node was chosen as the primary");
         return;
     }

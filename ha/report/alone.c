@@ -58,7 +58,7 @@ static void add_advice(const struct ha *ha, bool is_failover, struct text *out)
             newest.untold->member.name);
         /* A search that has failed is not repeated, and without a quorum no server is started. */
         if (newest.untold->run == PG_RUN_STOPPED) {
-            text_add(out, ", unless its log says that the search failed");
+            text_add(out, ", unless its log says that it could not find the end of its WAL");
         }
     }
 }
@@ -101,7 +101,7 @@ static void add_missing_votes(const struct ha *ha, struct text *out)
     if (!leaderless_has_majority(ha)) {
         text_add(out, ", because too many voters are down or have lost their Raft store");
     }
-    text_add(out, ": start the nodes that are down; if these are lost, ");
+    text_add(out, ": start the nodes that are down; if they are lost, ");
 }
 
 bool alone_explain_wait(const struct ha *ha, struct text *out)

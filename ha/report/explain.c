@@ -116,7 +116,7 @@ void explain_change(const struct ha *ha, bool has_leader, struct text *out)
         text_addf(out, "\"%s\" is taking over", ha_name(ha, cluster->last.node));
         if (cluster->last.standby && grantee != NULL && grantee->why_failed[0] != '\0') {
             text_addf(
-                out, ", but cannot follow the other cluster: %s; correct this%s",
+                out, ", but cannot follow the other cluster: %s; fix the cause%s",
                 grantee->why_failed,
                 grantee->data == PG_DATA_VALID
                     ? ", or run `" CTL_NAME

@@ -208,7 +208,7 @@ static const char *explain_nearest(
             count_lost_standbys(ha, site) == cluster_newest_sync(&ha->cluster)->count;
 
         text_addf(
-            reason, "the primary and %s are in that site, so %s may lack commits",
+            reason, "the primary and %s are in that site, so %s may be missing commits",
             has_all ? "all its synchronous replicas" : "enough replicas to confirm a commit", name);
         return SITE_HELP_COMMITS;
     }
@@ -319,7 +319,7 @@ static void add_cost(const struct ha *ha, const struct forecast *forecast, struc
     if (forecast->slot[0] != '\0') {
         text_addf(out, " The logical slot \"%s\" would be lost.", forecast->slot);
     } else if (forecast->slots_at_risk) {
-        text_add(out, " A logical slot would be lost, because its copy there is not ready.");
+        text_add(out, " A logical slot would be lost, because its copy on that node is not ready.");
     }
 }
 
@@ -486,7 +486,7 @@ static void foresee_staying(const struct ha *ha, const char *site, struct foreca
     forecast->state = FORECAST_OK;
     forecast->successor = forecast->primary;
     forecast->synchronous = true;
-    text_addf(&out, "%s stays the %s", name, role);
+    text_addf(&out, "%s remains the %s", name, role);
     if (!keeps_majority(forecast)) {
         text_addf(
             &out, " without a majority, because %s",

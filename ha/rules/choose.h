@@ -66,7 +66,7 @@ enum choose_lasts {
     X(INCOMPLETE, PASSES, "is missing the last WAL of the stopped primary", "check its log")       \
     X(TORN, PASSES, "has lost WAL, so its tables may be damaged",                                  \
       "start the other nodes; if none has data, run a failover with a candidate")                  \
-    X(UNPROVEN, PASSES, "may lack commits that were acknowledged",                                 \
+    X(UNPROVEN, PASSES, "may be missing acknowledged commits",                                     \
       "start the other nodes, or run a failover with a candidate")                                 \
     X(TOO_FAR_BEHIND, PASSES, "lags more than maximum_lag_on_failover",                            \
       "run a failover with a candidate")                                                           \

@@ -31,7 +31,8 @@
       "only recovery has written to it since it last followed a primary")                        \
     X(ARCHIVE_BRANCH, has_archive_branch, "its diverged WAL came from an archive")               \
     X(TABLES_AHEAD, has_tables_ahead, "its tables have changes from WAL that it is missing")     \
-    X(HALF_REWOUND, is_half_rewound, "the source of its rewind was lost too early")              \
+    X(HALF_REWOUND, is_half_rewound,                                                             \
+      "the source of its rewind was lost before the rewind was complete")                        \
     X(REWIND_ONLY, is_for_rewind_only, "it has WAL that no other node has")
 
 enum flaw_place {

@@ -35,7 +35,8 @@ enum rejoin_step {
     X(START, START, "to follow the primary")                                                       \
     X(FOLLOW, FOLLOW, "")                                                                          \
     X(FORGET_TIMELINE, RESTART,                                                                    \
-      "it is waiting for a timeline that the primary does not have, and only a restart ends that") \
+      "it is waiting for a timeline that the primary does not have, and only a restart ends that " \
+      "wait")                                                                                      \
     X(MEASURE_FOREIGN, RESTART,                                                                    \
       "it was started outside of pgbaton, and only its files show where its WAL ends")             \
     X(MEASURE_WAITING, RESTART,                                                                    \
