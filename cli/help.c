@@ -149,7 +149,11 @@ static const struct help {
      "All sessions on the old primary are disconnected, their open transactions are rolled back, "
      "and writes stop briefly. Unlogged tables are empty afterwards."},
     {"failover",
-     "Promotes the replica that you specify, even if that loses commits. You rarely need this command, because failover is normally automatic. Use it only when the primary is down and no replica has taken over; `list` shows why none has. If the primary is still running, use `switchover` instead, which loses no commits. If a majority of the members is permanently lost and `list` recommends no failover, use `recover`.",
+     "Promotes the replica that you specify, even if that loses commits. You rarely need this "
+     "command, because failover is normally automatic. Use it only when the primary is down and "
+     "no replica has taken over; `list` shows why none has. If the primary is still running, use "
+     "`switchover` instead, which loses no commits. If a majority of the members is permanently "
+     "lost and `list` recommends no failover, use `recover`.",
      {"failover --candidate n2", "failover --candidate n2 --force --without-quorum"},
      "Commits that the candidate has not received are lost, even with synchronous_mode. If the "
      "cluster is paused or has no quorum, first make sure that the old primary is powered off, or "
