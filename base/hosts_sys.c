@@ -202,7 +202,7 @@ void hosts_open(const char *dir, bool writes)
     struct err err;
     const bool fits = path_print(path, sizeof path, "%s/hosts", dir);
     enum status status = fits ? file_read_alloc(path, FILE_BYTES, &data, &length, &err)
-                              : ERR(&err, INVALID, "the name of \"%s\" is too long", dir);
+                              : ERR(&err, INVALID, "the path \"%s\" is too long", dir);
 
     if (status == STATUS_OK && !text_starts_with(data, FIRST_LINE)) {
         status = ERR(&err, CORRUPT, "file \"%s\" is damaged, or comes from a newer version", path);

@@ -316,9 +316,9 @@ static void check_apart(const struct conf *conf, struct problems *problems)
     if (has_store_inside(conf, &conf->postgresql)) {
         problem_error(
             problems, tree_get(conf->root, "raft.data_dir"),
-            "is inside postgresql.data_dir, which a clone empties, so this node is never rewound "
-            "or cloned automatically; specify a directory outside it, such as "
-            "/var/lib/" PRODUCT_NAME);
+            "is inside postgresql.data_dir, which is emptied when the node is cloned, so this node "
+            "is never rewound or cloned automatically; specify a directory outside "
+            "postgresql.data_dir, such as /var/lib/" PRODUCT_NAME);
     }
 }
 
@@ -477,8 +477,8 @@ static void check_raft(
     if (raft->certfile != NULL && raft->password != NULL) {
         problem_warning(
             problems, tree_get(conf->root, "raft.certfile"),
-            "has no effect, because the nodes use raft.password; remove one of the two on all "
-            "nodes");
+            "has no effect, because the nodes use raft.password; remove either the certificate "
+            "settings or the password on all nodes");
     }
     if (raft->password == NULL && raft->certfile == NULL && !raft->insecure) {
         problem_missing(

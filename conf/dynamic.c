@@ -244,7 +244,7 @@ static void check_hosts(const struct conf_dynamic *dynamic, struct problems *pro
     if (standby->active && standby->host == NULL && standby->restore_command == NULL) {
         problem_error(
             problems, tree_get(dynamic->root, "standby_cluster.port"),
-            "a port alone does not identify a source; specify standby_cluster.host too");
+            "a port alone does not identify the source cluster; specify standby_cluster.host too");
     }
     while (at != NULL && *at != '\0') {
         const size_t length = strcspn(at, ",");
@@ -295,12 +295,12 @@ void conf_dynamic_read(
     if (dynamic->synchronous_mode_strict && tree_get(root, "synchronous_mode") == NULL) {
         problem_warning(
             problems, tree_get(root, "synchronous_mode_strict"),
-            "has no effect without synchronous_mode; set that to quorum or on");
+            "has no effect without synchronous_mode; set synchronous_mode to quorum or on");
     }
     if (dynamic->manage_synchronized_standby_slots && dynamic->synchronous_mode == CONF_SYNC_OFF) {
         problem_warning(
             problems, tree_get(root, "manage_synchronized_standby_slots"),
-            "has no effect without synchronous_mode; set that to quorum or on");
+            "has no effect without synchronous_mode; set synchronous_mode to quorum or on");
     }
     check_hosts(dynamic, problems);
     backup_settle(dynamic, problems);

@@ -160,8 +160,8 @@ static void check_tls(const struct conf *conf, struct problems *problems)
         !has_tls_for(conf, mode)) {
         problem_warning(
             problems, tree_get(conf->root, USERS "replication.sslmode"),
-            "no replica can log in with \"%s\", because the new cluster lacks the required TLS "
-            "setup; set the parameters ssl, ssl_cert_file and ssl_key_file",
+            "no replica can log in with \"%s\", because the new cluster is missing the required "
+            "TLS setup; set the parameters ssl, ssl_cert_file and ssl_key_file",
             mode);
     }
 }

@@ -124,7 +124,8 @@ void options_check(
                 option.name - option.dashes);
         } else if (is_own(&option, program)) {
             problem_error(
-                problems, at, "the daemon sets the option \"%.*s\" itself; remove it here",
+                problems, at,
+                "the daemon sets the option \"%.*s\" itself; remove it from this list",
                 (int)option.length, option.name);
         }
         if (option.dashes > 0) {

@@ -441,8 +441,8 @@ static const char *why_deadly(const struct node *node)
                "`pgbatonctl switchover` or `pgbatonctl failover`";
     }
     if (text_equal_nocase(node->key, "db_user_namespace") && node_bool(node, &is_on) && is_on) {
-        return "cannot be used, because the daemon and the replicas could no longer log in; remove "
-               "it";
+        return "cannot be used, because it would prevent the daemon and the replicas from logging "
+               "in; remove it";
     }
     return NULL;
 }

@@ -21,7 +21,8 @@
 #define REMOVE_AGAIN_MS 3000 /* After the cluster has refused it. */
 #define PATH_SIZE       1040
 
-#define KEEP_OLD_ADDRESS "revert raft.self_addr and raft.partner_addrs, and use raft.moved_addrs"
+#define KEEP_OLD_ADDRESS \
+    "revert raft.self_addr and raft.partner_addrs, and list the new addresses in raft.moved_addrs"
 
 /* --- The node that has moved. --- */
 
@@ -47,9 +48,9 @@ static void become_copy(struct mover *mover, const char *why)
     mover->question.kind = MOVE_ASK_IF_REMOVED;
     log_error(
         "this machine is a copy of the member at \"%s\" (%s), so it does not participate in the "
-        "cluster. To add it as a new node, change its name and empty \"%s\". To replace that "
-        "member with it, stop that member and run `" CTL_NAME
-        " member remove NAME` on another node",
+        "cluster. To add this machine as a new node, change the setting `name` and delete the "
+        "contents of \"%s\". To replace that member with this machine, stop that member and run "
+        "`" CTL_NAME " member remove NAME` on another node; this machine then joins automatically",
         mover->old_address, why, mover->daemon->data_dir);
 }
 
@@ -67,7 +68,7 @@ static void on_answer(struct mover *mover, const struct move_message *answer)
     if (answer->kind == MOVE_REMOVED) {
         log_info(
             "the member at \"%s\" was removed, so this node sets its Raft store aside and joins as "
-            "\"%s\"; its data directory is kept",
+            "\"%s\"; its PostgreSQL data directory is kept",
             mover->old_address, daemon->self_address);
         daemon->start_over = true;
         daemon_stop(daemon, 0);
@@ -163,9 +164,9 @@ static void begin_asking(struct daemon *daemon, const struct raft_member *old, b
         return;
     }
     log_warning(
-        "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\"; it asks the other "
-        "nodes to remove the old member, and then rejoins with its data. If most nodes have moved, "
-        "there is no quorum for that: " KEEP_OLD_ADDRESS,
+        "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\"; this node asks the "
+        "other nodes to remove the old member, and then rejoins with its data. If most nodes have "
+        "moved, there is no quorum for that removal: " KEEP_OLD_ADDRESS,
         daemon->self_address, old->address);
 }
 
@@ -183,7 +184,7 @@ enum status move_open(struct daemon *daemon, struct err *err)
         return ERR(
             err, INVALID,
             "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\", and has no "
-            "majority without it; " KEEP_OLD_ADDRESS,
+            "majority without this node; " KEEP_OLD_ADDRESS,
             daemon->self_address, old->address);
     }
     if (!lists_another_member(daemon, old)) {
@@ -192,7 +193,7 @@ enum status move_open(struct daemon *daemon, struct err *err)
         return ERR(
             err, INVALID,
             "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\", and "
-            "raft.partner_addrs lists none of its members. If all nodes have "
+            "raft.partner_addrs lists none of the cluster's members. If all nodes have "
             "moved, " KEEP_OLD_ADDRESS ". If only this one has, list the current members in "
                                        "raft.partner_addrs, such as \"%s\"",
             daemon->self_address, old->address, members[old == &members[0] ? 1 : 0].address);
@@ -244,8 +245,8 @@ static void ask_to_remove(struct daemon *daemon, const struct move_message *ques
         *removal = (struct move_removal){.node = question->old_id};
         log_warning(
             "member \"%s\" is unreachable and has reappeared at another address, so it is removed "
-            "and joins again; if that machine is only a clone of it, disconnect the clone from the "
-            "network",
+            "and joins again; if the machine at the new address is only a clone of that member, "
+            "disconnect the clone from the network",
             question->text);
     }
     removal->ask_id = clock_random_u64() | 1;

@@ -194,9 +194,9 @@ static void on_stop_signal(uv_signal_t *handle, int number)
         return;
     }
     if (ha_cluster(engine_ha(daemon->engine))->pause_index != 0) {
-        log_warning("the cluster is paused, and only a running daemon can detect an old copy of "
-                    "the primary: if you start such a copy while the daemon is stopped, run "
-                    "`reinit` for each replica");
+        log_warning("the cluster is paused, and only a running daemon can detect that the "
+                    "primary's data was replaced by an old copy: if you start such a copy while "
+                    "the daemon is stopped, run `reinit` for each replica");
     }
     daemon_feed(
         daemon, (struct ha_event){

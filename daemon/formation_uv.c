@@ -35,7 +35,8 @@ static void add_partner(struct daemon *daemon, const char *address)
     }
     if (!is_known && daemon->partner_count < CONF_PARTNERS_MAX) {
         log_info(
-            "the data directory lists the member \"%s\", so it is treated as a partner", address);
+            "the PostgreSQL data directory lists the member \"%s\", so it is treated as a partner",
+            address);
         text_copy_cut(daemon->partners[daemon->partner_count++], RAFT_ADDRESS_SIZE, address);
     }
 }
@@ -56,9 +57,10 @@ static enum status add_recorded_partners(struct daemon *daemon, bool *was_member
         }
     } else if (status == STATUS_OK && members_were_with(&members, conf->scope, conf->name)) {
         /* It may be a copy of the machine, so it must not call those members. */
-        status = ERR(
-            err, REFUSED,
-            "this data directory was used with other members, under a different raft.self_addr");
+        status =
+            ERR(err, REFUSED,
+                "the PostgreSQL data directory was used in a cluster with other members, under a "
+                "different raft.self_addr");
     }
     if (status == STATUS_OK) {
         return STATUS_OK;

@@ -61,8 +61,8 @@ void notes_raft(void *owner, const struct raft_note *note)
     log_write(is_news(note->kind) ? LOG_INFO : LOG_DEBUG, "raft: %s", line);
     if (note->kind == RAFT_NOTE_FORMED && note->b <= daemon->partner_count) {
         log_warning("a new cluster is starting without some of its partners. If one of them has "
-                    "the data of an earlier cluster, stop this node, and see \"Two clusters have "
-                    "formed\" in recover.md");
+                    "the data of an earlier cluster, stop the daemons of the new cluster, and see "
+                    "\"Two clusters have formed\" in recover.md");
     }
 }
 

@@ -164,7 +164,7 @@ static void tell_retired(struct daemon *daemon)
         log_error(
             "cluster \"%s\" lost its majority and continued without this node (%s recover), so "
             "this node no longer participates. Its data is unchanged. To rejoin, stop the daemon, "
-            "save what you need, empty \"%s\" and start the daemon",
+            "save the data that you need, delete the contents of \"%s\" and start the daemon",
             daemon->conf.conf.scope, CTL_NAME, daemon->data_dir);
     }
 }
@@ -180,7 +180,8 @@ static void tell_left_out(struct daemon *daemon)
         daemon->left_out_told = true;
         log_error(
             "this node was removed from cluster \"%s\", and no longer participates; to rejoin, "
-            "stop the daemon, empty \"%s\" and start the daemon; otherwise stop it permanently",
+            "stop the daemon, delete the contents of \"%s\" and start the daemon; otherwise stop "
+            "the daemon permanently",
             daemon->conf.conf.scope, daemon->data_dir);
     }
 }

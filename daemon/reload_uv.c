@@ -14,7 +14,8 @@
 #define ANSWER_SIZE 8192
 
 /* A release has started with such a file, so it is taken all the same: see conf/problem.h. */
-#define HAS_MISTAKES "the daemon loaded the file, but it has errors; fix them, and reload again:\n"
+#define HAS_MISTAKES \
+    "the daemon loaded the settings file, but it has errors; fix them, and reload again:\n"
 
 #define WAITS "%s " WORDS_RELOAD_WAITS "; run `" CTL_NAME " restart-daemon` there"
 

@@ -238,8 +238,8 @@ bool settings_configure(void *owner, const char *json, size_t size, struct ha_dy
     conf_effective_destroy(old);
     if (status != STATUS_OK) {
         log_error(
-            "could not read the dynamic configuration: %s; PostgreSQL uses the defaults, and "
-            "everything else is unchanged",
+            "could not read the dynamic configuration: %s; PostgreSQL runs with the default "
+            "settings, and everything else is unchanged",
             err.text);
         return false;
     }

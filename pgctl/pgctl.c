@@ -241,8 +241,8 @@ const char *pg_doubt_reason(uint64_t doubt)
     case PG_DOUBT_FILE_COPY:
         return "a database was created or moved while its files were copied or rewound";
     case PG_DOUBT_WAL_CHANGED:
-        return "the primary sent WAL that differs from what it had replayed, as happens when one "
-               "of them is reverted to a snapshot or an old copy";
+        return "the primary sent WAL that differs from what the replica had replayed, as happens "
+               "when one of them is reverted to a snapshot or an old copy";
     case PG_DOUBT_SIGNAL_REPLACED:
         return "its standby.signal was replaced, so it may have run as a primary";
     default:

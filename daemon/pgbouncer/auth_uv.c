@@ -241,13 +241,13 @@ static void on_rules(void *owner, const struct sql_result *result)
     } else if (!is_loaded(pgbouncer_auth, result)) {
         (void)ERR(
             &link->trouble, INVALID,
-            "that file has an error, or has changed since the last reload; check pg_hba_file_rules "
-            "on the primary, and run SELECT pg_reload_conf() there");
+            "the primary's pg_hba.conf has an error, or has changed since the last reload; check "
+            "pg_hba_file_rules on the primary, and run SELECT pg_reload_conf() there");
     } else if (cell(result, POOLER_RULES_INTERFACES)[0] == '\0') {
         (void)ERR(
             &link->trouble, NOT_FOUND,
             "the primary's daemon does not report its networks; that requires pgbouncer_nodes in "
-            "the configuration");
+            "the dynamic configuration");
     } else {
         files->hba = strdup(cell(result, POOLER_RULES_FILE));
         files->interfaces = strdup(cell(result, POOLER_RULES_INTERFACES));
@@ -331,7 +331,9 @@ static bool make_role(struct pgbouncer_auth *pgbouncer_auth)
     text_init(&text, secret, sizeof secret);
     if (!sql_add_password(
             pgbouncer_auth->here.sql, &text, POOLER_ROLE, pgbouncer_auth->password, false)) {
-        (void)ERR(&pgbouncer_auth->here.trouble, IO, "libpq cannot hash its password");
+        (void)ERR(
+            &pgbouncer_auth->here.trouble, IO,
+            "libpq cannot hash the password of PgBouncer's role");
         return false;
     }
     text_init(&text, query, sizeof query);
@@ -357,7 +359,8 @@ static bool keep_role(struct pgbouncer_auth *pgbouncer_auth, const struct sql_re
     if (password[0] == '\0') {
         (void)ERR(
             &pgbouncer_auth->here.trouble, NOT_FOUND,
-            "its password is derived from that of the role \"%s\", which has none; set one",
+            "the password of PgBouncer's role is derived from that of the role \"%s\", which has "
+            "none; set one",
             replicator(pgbouncer_auth));
         return false;
     }

@@ -474,7 +474,8 @@ static void end_probes(struct tickle *tickle, bool is_done)
         log_warning(
             "vip: sent %u probes, but sessions of the failed primary may still hang: %s",
             probes->sent,
-            is_done ? probes->failure.text : "the others were not sent within ten minutes");
+            is_done ? probes->failure.text
+                    : "the remaining probes were not sent within ten minutes");
     } else if (probes->plan.clients.count > 0) {
         log_info("vip: sent %u probes", probes->sent);
     }

@@ -147,8 +147,8 @@ static enum status replace_base(
         status = write_in(files->config_dir, before, old, err);
         if (status == STATUS_OK) {
             log_info(
-                "a generated file was replaced; the replacement is now %s, and the previous "
-                "version is saved as %s",
+                "a configuration file that the daemon generates was replaced externally; the "
+                "replacement is now %s, and the previous version is saved as %s",
                 base, before);
         }
     }

@@ -461,8 +461,8 @@ static enum status leave_alone(const struct old *old, struct err *err)
 
     if (find_shelf(old, 0, &shelf)) {
         log_warning(
-            "the data directory contains a complete database, so the files from before its last "
-            "clone are left in \"%s\": remove them if you do not need them",
+            "the data directory contains a complete PostgreSQL cluster, so the files from before "
+            "its last clone are left in \"%s\": remove them if you do not need them",
             shelf.dir);
     }
     return set_state(old, NULL, err);

@@ -288,8 +288,8 @@ static enum status return_entry(
     }
     if (stash->gives_way && files_has_entry(target)) {
         log_info(
-            "no setting refers to \"%s\", so it is treated as part of the database, and the "
-            "database's version is kept",
+            "no setting refers to \"%s\", so it is treated as part of the PostgreSQL data, and "
+            "this node's previous copy of it is discarded",
             target);
         return discard(stash, path, err);
     }

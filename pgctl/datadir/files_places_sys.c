@@ -808,8 +808,8 @@ static enum status refuse_content(
     }
     return ERR(
         err, INVALID,
-        "\"%s\" may belong to another server, so the data directory is not created: remove it if "
-        "it does not",
+        "\"%s\" may belong to another server, so the data directory is not created: if no other "
+        "server uses that path, remove it",
         path);
 }
 

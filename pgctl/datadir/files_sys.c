@@ -609,8 +609,8 @@ static void find_lost(const struct files *files, struct files_look *look)
     } else if (!look->server_runs && files_wal_is_unmounted(files)) {
         look->lost = PG_LOST_DISK;
         what = "pg_wal is on a volume that is not mounted: mount its disk; or, if you have "
-               "permanently moved the WAL off it, delete the daemon's list of mount points, the "
-               "file \"volume\" in raft.data_dir";
+               "permanently moved the WAL off that volume, delete the daemon's list of mount "
+               "points, the file \"volume\" in raft.data_dir";
     } else if (look->is_backup || !lacks_wal(files)) { /* An archive may have a backup's WAL. */
         look->lost = lacks_tablespace(files, look) ? PG_LOST_DISK : PG_LOST_NOTHING;
         return;

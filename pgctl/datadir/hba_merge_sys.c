@@ -521,7 +521,8 @@ static void add_reason(
     } else if (merge->base == NULL) {
         text_add(out, "it may be a rule that the settings no longer have");
     } else {
-        text_add(out, "PostgreSQL could not load the file, perhaps because of it; see its log");
+        text_add(
+            out, "PostgreSQL could not load the file, perhaps because of that line; see its log");
     }
 }
 

@@ -27,7 +27,7 @@ static const char *find_obstacle(enum hba_name name)
         return "a regular expression";
     }
     if (name == HBA_NAME_FILE) {
-        return "a file of names";
+        return "an @file with a list of names";
     }
     return name == HBA_NAME_GROUP ? "a group" : NULL;
 }
@@ -110,10 +110,10 @@ static void set_method(const struct hba_rule *theirs, struct rule *rule)
     } else if (hba_is(method, "md5") || hba_is(method, "password") || hba_is(method, "trust")) {
         rule->method = "md5";
     } else if (!hba_rule_rejects(theirs)) {
-        rule->obstacle = "its method";
+        rule->obstacle = "the rule's authentication method";
     }
     if (rule->obstacle == NULL && theirs->options.length > 0) {
-        rule->obstacle = "its options";
+        rule->obstacle = "the rule's authentication options";
     }
     if (rule->obstacle != NULL) {
         rule->method = "reject";
@@ -139,7 +139,7 @@ static bool translate_rule(const struct hba_rule *theirs, struct rule *rule)
     } else if (theirs->type == HBA_TYPE_HOSTNOSSL) {
         rule->type = "hostnossl";
     } else if (theirs->type == HBA_TYPE_NONE) {
-        rule->obstacle = "an included file, or an unknown type";
+        rule->obstacle = "an included file, or an unknown connection type";
         rule->is_wider = true;
         return true;
     }
@@ -282,7 +282,7 @@ static void add_rules(const struct pass *pass)
         add_rule(pass, &rule);
         is_full = text_overflowed(pass->out);
         if (is_full) {
-            rule.obstacle = "this many rules (none are used from that line on)";
+            rule.obstacle = "this many rules (the remaining ones are ignored)";
         }
         if (pass->own == NULL && rule.obstacle != NULL) {
             source->rejects(source->owner, line.number, rule.obstacle);

@@ -501,8 +501,8 @@ static void on_aborted(uv_work_t *work, int status)
     console->sweep = SWEEP_DONE;
     if (console->abort.doubt.text[0] != '\0' && console->abort.stranded.waiting_count > 0) {
         log_warning(
-            "PgBouncer at %s: disconnecting all waiting clients, because %s; PgBouncer 1.24 would "
-            "keep the clients of other addresses",
+            "PgBouncer at %s: disconnecting all waiting clients, because %s; with PgBouncer 1.24, "
+            "clients that did not connect through the VIP would stay connected",
             console->host, console->abort.doubt.text);
         console->sweep = SWEEP_EXPIRE;
         console->has_short_timeout = true;

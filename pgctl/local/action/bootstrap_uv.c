@@ -245,9 +245,10 @@ static void after_command(struct local *local, const struct run_result *result)
 
     if (!run_succeeded(result)) {
         run_explain(result, why, sizeof why);
-        log_warning("running post_bootstrap again, on the database as the previous run left it. If "
-                    "it cannot run twice, stop all daemons, empty postgresql.data_dir and "
-                    "raft.data_dir on all nodes, and start them again");
+        log_warning(
+            "running post_bootstrap again, on the database as the previous run left it. If that "
+            "script cannot run twice, stop all daemons, delete the contents of postgresql.data_dir "
+            "and raft.data_dir on all nodes, and start the daemons again");
         local_fail(local, "post_bootstrap failed: %s", why);
         return;
     }

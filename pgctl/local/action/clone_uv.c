@@ -882,7 +882,8 @@ static enum status clear_way(struct job *job, struct clone *clone, struct err *e
     }
     log_warning(
         "deleting the old data directory before the clone, because %s, and %s", err->text,
-        clone->may_discard ? "two other nodes are running with intact data" : "it is incomplete");
+        clone->may_discard ? "two other nodes are running with intact data"
+                           : "the old data is incomplete");
     return give_up_old(job, clone, err);
 }
 
@@ -939,7 +940,7 @@ static void skip_method(struct local *local)
         text_print(
             local->facts.why_not_kept, sizeof local->facts.why_not_kept,
             "replica method \"%s\" cannot clone while keeping the old data: run `" WORDS_REINIT
-            "` to discard that data, or add the method basebackup",
+            "` to discard that data, or add basebackup to create_replica_methods",
             method);
         refuse(local);
     }

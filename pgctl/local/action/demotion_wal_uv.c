@@ -54,7 +54,7 @@ static void after_command(struct local *local, const struct run_result *result)
             "archive_command is failing, so promoting the other cluster would lose commits: %s%s",
             strstr(local->demotion_wal->command, " --archive-async") == NULL
                 ? ""
-                : "move --archive-async from it to pgbackrest.conf; ",
+                : "move --archive-async from archive_command to pgbackrest.conf; ",
             why);
         return;
     }

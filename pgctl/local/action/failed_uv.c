@@ -95,7 +95,7 @@ static void after_auto(struct local *local, struct job *job)
         act_log(
             "settings",
             "PostgreSQL did not start with the new settings; it uses those of its last start until "
-            "you change them or reload: %s",
+            "you change the settings or reload: %s",
             why);
     } else {
         check_forget(local);

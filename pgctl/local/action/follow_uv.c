@@ -265,7 +265,8 @@ static void look_for_receiver(struct local *local)
     if (local->attempt >= wanted) {
         finish_cut(local);
     } else if (time_since(clock_boot_ms(), local->step_ms) > CUT_LIMIT_MS) {
-        give_up_cut(local, "a WAL receiver or restore_command does not exit: check its disk");
+        give_up_cut(
+            local, "a WAL receiver or restore_command does not exit: check the disk of that node");
     } else {
         step_poll(local, LOCAL_POLL_MS, look_for_receiver);
     }

@@ -66,7 +66,7 @@ static void after_list(struct local *local, struct job *job)
     struct list_args *args = job_args(job, sizeof *args);
 
     if (job->status != STATUS_OK) {
-        log_warning("`pgbatonctl lost` may list rows that exist again: %s", job->err.text);
+        log_warning("`pgbatonctl lost` may list rows that are no longer lost: %s", job->err.text);
     }
     local->lost->count = 0;
     for (uint32_t i = 0; i < args->lost_count; i++) {
@@ -332,7 +332,7 @@ static enum status work_fork(struct job *job, struct err *err)
 static void copy_without_fork(struct local *local)
 {
     log_warning("could not determine where the restored data diverges from this node's, so "
-                "`pgbatonctl lost` may list rows that exist");
+                "`pgbatonctl lost` may list rows that are not lost");
     step_disconnect(local);
     copy_up_to(local, local->facts.wal_end);
 }

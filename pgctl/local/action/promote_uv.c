@@ -279,8 +279,8 @@ static void on_skipped(struct local *local, const struct sql_result *result)
     } else if (result->failure != SQL_FAILURE_NONE) {
         local_fail(
             local,
-            "pg_switch_wal() failed, which a new primary runs so that logical subscribers miss "
-            "none of its commits: %s",
+            "pg_switch_wal() failed (a new primary runs it so that logical subscribers miss none "
+            "of its commits): %s",
             result->text);
     } else {
         release_writes(local);

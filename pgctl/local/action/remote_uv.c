@@ -75,7 +75,7 @@ static void on_read_only(struct local *local, const struct sql_result *result)
         local_fail(local, "could not query the upstream server: %s", result->text);
     } else if (text_equal(sql_cell(result, 0, 0), "on")) {
         local_fail(
-            local, "%s is a standby with diverged WAL; trying the next host",
+            local, "%s is a standby with different WAL; trying the next host",
             local->action.upstream.host);
     } else {
         tell_diverged(local);

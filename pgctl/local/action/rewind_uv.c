@@ -65,7 +65,7 @@ LOCAL_STATE(rewind);
 static void give_up_for_clone(struct local *local, const char *why)
 {
     local->facts.data = PG_DATA_PARTIAL;
-    local_fail(local, "it must be cloned instead: %s", why);
+    local_fail(local, "this node must be cloned instead: %s", why);
 }
 
 /* The machine or the source is against it and not the data: it works when there is room again, or a
@@ -99,7 +99,7 @@ static void refuse(struct local *local, const char *what, const char *why)
 static void after_question(struct local *local, const struct sql_result *result)
 {
     if (local->facts.no_rewind_epoch != 0) {
-        local_fail(local, "it must be cloned instead: %s", local->rewind->failed);
+        local_fail(local, "this node must be cloned instead: %s", local->rewind->failed);
         return;
     }
     if (result->failure != SQL_FAILURE_NONE) {

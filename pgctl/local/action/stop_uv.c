@@ -446,7 +446,9 @@ static enum status work_close(struct job *job, struct err *err)
 static void after_close(struct local *local, struct job *job)
 {
     if (job->status != STATUS_OK) {
-        log_warning("could not keep others from starting PostgreSQL here: %s", job->err.text);
+        log_warning(
+            "could not prevent PostgreSQL from being started externally on this node: %s",
+            job->err.text);
     }
     begin_stop(local);
 }

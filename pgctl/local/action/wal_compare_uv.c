@@ -136,8 +136,8 @@ static void conclude(struct local *local)
     } else if (compare->next != NULL) {
         if (compare->guards_files && !has_compared) {
             log_warning(
-                "\"%s\" sent no WAL before %s, so this node continues without the check", name,
-                end);
+                "\"%s\" sent no WAL before %s, so this node continues without comparing its WAL",
+                name, end);
         }
         compare->next(local);
     } else if (has_compared) {
@@ -147,7 +147,8 @@ static void conclude(struct local *local)
         local_finish(
             local, PG_RESULT_REFUSED, local->action.end,
             "the WAL before %s is gone, or \"%s\" is not responding, so this node continues "
-            "without the check; run `pgbatonctl reinit` if it was reverted to a snapshot",
+            "without comparing its WAL; run `pgbatonctl reinit` if this node was reverted to a "
+            "snapshot",
             end, name);
     }
 }

@@ -348,7 +348,7 @@ static void tell_tls_file(struct check *check, const char *complaint)
     }
     text_print(reason, sizeof reason, WORDS_TLS_FILES ": %s", why);
     findings_add(&check->refusals, FINDING_TLS_FILES_REFUSED, why);
-    add_reason(check, reason, "a running server keeps the old ones, but it " WORDS_NO_START);
+    add_reason(check, reason, "a running server keeps the old files, but it " WORDS_NO_START);
 }
 
 /* Leaves out what the complaint is about. False if this was done before, or it is not known. */

@@ -754,7 +754,7 @@ static bool may_restore(const struct local *local, const struct pgparam *param)
     if (!pg_reloads_restore_command(local->data_version) && param->value[0] != '\0') {
         log_warning(
             "restore_command is ignored: a replica starts without it, and PostgreSQL %u reads it "
-            "only at startup; it works with version 14 or later",
+            "only at startup; to use restore_command, upgrade to version 14 or later",
             (unsigned)local->data_version);
         return false;
     }

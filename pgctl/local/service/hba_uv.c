@@ -134,8 +134,8 @@ void hba_note_job(struct local *local, const struct job *job)
     if (edit->is_set_aside) {
         act_log(
             "settings",
-            "manual lines of pg_hba.conf were set aside, beginning with %s; the edited file is "
-            "in %s",
+            "manually edited lines of pg_hba.conf were set aside, beginning with %s; the edited "
+            "file is in %s",
             edit->why, edit->copy);
     }
     if (edit->admits_members) {

@@ -51,7 +51,7 @@ static void after_let_in(struct local *local, struct job *job)
     act_log(
         "settings",
         "added a first line to pg_hba.conf that lets the daemon connect through the socket; fix "
-        "postgresql.pg_hba or postgresql.authentication.superuser, and delete the line");
+        "postgresql.pg_hba or postgresql.authentication.superuser, and then delete that line");
     local_signal_reload(local);
     watch_soon(local);
 }

@@ -270,7 +270,7 @@ static void on_found(struct local *local, const struct sql_result *result)
             log_error(
                 "there is no ready copy of the logical slot \"%s\" here, or this server is missing "
                 "too much WAL; a subscriber that used the slot is missing changes, so a physical "
-                "slot blocks the name",
+                "slot blocks the name to keep that subscriber from continuing",
                 slot->name);
         }
     }

@@ -21,9 +21,9 @@ static const char waits_for_restart[] =
     "at a time, unless the cluster is paused";
 static const char waits_for_reader[] =
     "this replica is missing the old WAL that the slot needs, until its subscriber advances";
-static const char waits_for_upstream[] = "the replica from which it streams has no copy yet";
+static const char waits_for_upstream[] = "the replica from which this one streams has no copy yet";
 static const char waits_for_feedback[] =
-    "the primary is not aware of it yet; check hot_standby_feedback";
+    "the primary is not aware of the copy yet; check hot_standby_feedback";
 
 static const char waits_for_postgres[] =
     "PostgreSQL has not copied it; see its log, or set sync_replication_slots: off";

@@ -311,7 +311,7 @@ static void take_step(struct local *local);
 static void note_failure(struct local *local, const struct slot_step *step, const char *why)
 {
     static const char *const verbs[] = {
-        [SLOT_DROP] = "drop", [SLOT_MAKE] = "make", [SLOT_MOVE] = "move"};
+        [SLOT_DROP] = "drop", [SLOT_MAKE] = "create", [SLOT_MOVE] = "advance"};
     struct slot_round *round = local->slot_keeping->round;
     struct slot_found *slot = slot_plan_find(&round->scene, step->name);
     bool is_known = round->make_had_failed;

@@ -18,7 +18,7 @@ static void on_right(void *owner, const struct sql_result *result)
         watch_warn(owner, "could not check the privileges of PUBLIC", result);
     } else if (result->row_count > 0) {
         log_warning(
-            "any user who can log in can crash all servers with a message of 1 GB, because "
+            "any user who can log in can crash all servers with a logical message of 1 GB, because "
             "bootstrap.limit_logical_messages applies only when initdb creates the cluster; "
             "restrict pg_logical_emit_message in each database, as described in docs/security.md");
     }

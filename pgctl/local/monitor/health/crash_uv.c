@@ -165,7 +165,8 @@ static void after_explain(struct local *local, struct job *job)
                             : "is unknown");
     if (process.signal == 0 || process.pid != 0) {
         text_addf(
-            &text, "; the statement follows \"terminated by signal\" in %s",
+            &text,
+            "; to find the statement that was running, search for \"terminated by signal\" in %s",
             args->log[0] != '\0' ? args->log : "the journal or the container's log");
     }
     /* The kernel kills with this signal and no other. */

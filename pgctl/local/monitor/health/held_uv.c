@@ -361,9 +361,9 @@ static void on_holders(void *owner, const struct sql_result *result)
     /* It has to read the catalogue again, as all sessions do after a promotion, and cannot. */
     if (result->failure == SQL_FAILURE_FULL) {
         if (sessions_end_suspects(local, NULL, &obstacle)) {
-            log_warning(
-                "the lock table is full. If this persists, prepared transactions hold the locks: "
-                "raise max_locks_per_transaction, restart PostgreSQL, and roll them back");
+            log_warning("the lock table is full. If this persists, prepared transactions hold the "
+                        "locks: raise max_locks_per_transaction, restart PostgreSQL, and roll back "
+                        "those transactions");
         }
     } else if (result->failure != SQL_FAILURE_NONE) {
         watch_warn(local, "could not find the sessions that fill the lock table", result);

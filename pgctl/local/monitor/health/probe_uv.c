@@ -256,8 +256,8 @@ static void after_end_covered(struct local *local, struct job *job)
     }
     if (args->is_spoilt) {
         log_error("the data directory was replaced while PostgreSQL was running, and PostgreSQL "
-                  "overwrote global/pg_control in the new one, so it must not be started: run "
-                  "`pgbatonctl reinit` to replace it");
+                  "overwrote global/pg_control in the new directory, so it must not be started: "
+                  "run `pgbatonctl reinit` to replace the data directory");
     }
     local->control_known = false;
     local->up.control_mtime_ns = 0;
@@ -275,8 +275,8 @@ void watch_end_covered(struct local *local)
         return;
     }
     log_error(
-        "a different database was mounted or copied to \"%s\"; killing PostgreSQL, which would "
-        "otherwise write to it",
+        "a different data directory was mounted or copied to \"%s\"; killing PostgreSQL, which "
+        "would otherwise write to it",
         local->files.data_dir);
     job = job_new(local, work_end_covered, after_end_covered);
     args = job_args(job, sizeof *args);

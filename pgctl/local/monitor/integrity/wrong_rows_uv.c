@@ -88,7 +88,8 @@ void doubt_watch(struct local *local)
     struct doubts *doubts = local->doubts;
 
     if (is_due(local)) {
-        log_warning("this node may have wrong rows, because %s", pg_doubt_reason(doubts->raised));
+        log_warning(
+            "this node may have incorrect rows, because %s", pg_doubt_reason(doubts->raised));
         local->facts.doubted_database[0] = '\0';
         record_note_doubt(local, doubts->raised, doubts->oid);
         doubts->raised = PG_DOUBT_NONE;
@@ -133,7 +134,7 @@ static void after_find_newest(struct local *local, struct job *job)
     }
     if (!local->busy && !local->closing && record->data_dir_id == job->record.data_dir_id &&
         record->doubt_id == job->record.doubt_id && args->oid < record->doubt_oid) {
-        log_info("every database that may have had wrong rows was dropped");
+        log_info("every database that may have had incorrect rows was dropped");
         record_end_doubt(local);
     }
 }

@@ -73,7 +73,7 @@ static void on_altered(void *owner, const struct sql_result *result)
     act_log(
         "settings",
         "subscription \"%s\" in the database \"%s\": changed synchronous_commit from off to on, so "
-        "that a failover loses none of its rows; set it to local to prevent this",
+        "that a failover loses none of its rows; set it to local to prevent this change",
         local->subscriptions->name, local->subscriptions->database);
     end_visit(local);
 }

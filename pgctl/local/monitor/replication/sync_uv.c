@@ -701,7 +701,7 @@ static void tell_vain_wait(struct local *local, struct findings *found)
     if (count_users_standbys(local) > 0) {
         findings_add(
             found, FINDING_NAMED_STANDBY_SILENT,
-            standbys_lag(local) ? lag_advice : "fix it, or change the parameter");
+            standbys_lag(local) ? lag_advice : "fix that standby, or change the parameter");
     } else {
         findings_add(found, find_vain_wait(local));
     }
@@ -888,9 +888,9 @@ static void doubt_reload(struct local *local)
     local->sync_names->watched_ms = clock_boot_ms();
     local->sync_names->conf_wall_ms = local->up.memory.conf_load_wall_ms;
     if (is_foreign && facts->writable && local->sync_names->alone_ms != 0) {
-        log_warning(
-            "the settings were reloaded externally while commits were waiting, which may have "
-            "released them; only a replica that has all WAL up to now is promoted automatically");
+        log_warning("the settings were reloaded externally while commits were waiting, which may "
+                    "have released those commits; only a replica that has all WAL up to now is "
+                    "promoted automatically");
         facts->bypassed_lsn = u64_max(facts->bypassed_lsn, facts->position.lsn);
     }
 }
