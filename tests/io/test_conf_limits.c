@@ -212,7 +212,7 @@ static void add_settings(struct text *page)
             }
         }
         text_addf(
-            page, "` | %zu %s | refused |\n", rows[i].max,
+            page, "` | %zu %s | rejected |\n", rows[i].max,
             limits_unit(rows[i].measure, rows[i].max));
     }
 }
@@ -226,26 +226,29 @@ static void add_others(struct text *page)
         const char *beyond;
     } rows[] = {
   /* clang-format off */
-        {"any other command", LIMITS_COMMAND_BYTES, "bytes", "refused"},
-        {"a password", LIMITS_SECRET_BYTES, "bytes", "refused"},
-        {"any other text, such as a path", LIMITS_TEXT_BYTES, "bytes", "refused"},
+        {"any other command", LIMITS_COMMAND_BYTES, "bytes", "rejected"},
+        {"a password", LIMITS_SECRET_BYTES, "bytes", "rejected"},
+        {"any other text value, such as a path", LIMITS_TEXT_BYTES, "bytes", "rejected"},
         {"the host of `raft.self_addr` or of a `connect_address`", CONF_REACHABLE_HOST_MAX, "bytes",
-         "refused"},
-        {"`restapi.allowlist`", LIMITS_ALLOWED_NAMES, "names of hosts", "refused"},
-        {"one of `pgbouncer.databases`", CONF_DATABASE_SIZE - 1, "bytes", "refused"},
-        {"`log.format`", LOG_FORMAT_SIZE - 1, "bytes", "refused"},
-        {"a settings file", CONF_FILE_BYTES, "bytes", "refused"},
-        {"a settings file", 1000, "anchors", "refused"},
-        {"YAML and JSON", TREE_DEPTH_MAX, "levels", "refused"},
-        {"a cluster", RAFT_MEMBERS_MAX, "members", "refused"},
-        {"a cluster", RAFT_VOTERS_MAX, "voters", "further members have no vote"},
-        {"a request", SERVER_BODY_MAX, "bytes in the body", "status 413"},
-        {"a request", CONN_HEAD_MAX, "bytes in the URL and the headers", "status 414 or 431"},
-        {"a health check", HEALTH_TAGS_MAX, "tags", "status 503"},
+         "rejected"},
+        {"`restapi.allowlist`", LIMITS_ALLOWED_NAMES, "host names", "rejected"},
+        {"one entry of `pgbouncer.databases`", CONF_DATABASE_SIZE - 1, "bytes", "rejected"},
+        {"`log.format`", LOG_FORMAT_SIZE - 1, "bytes", "rejected"},
+        {"a settings file", CONF_FILE_BYTES, "bytes", "rejected"},
+        {"a settings file", 1000, "YAML anchors", "rejected"},
+        {"YAML and JSON", TREE_DEPTH_MAX, "levels of nesting", "rejected"},
+        {"a cluster", RAFT_MEMBERS_MAX, "members", "rejected"},
+        {"a cluster", RAFT_VOTERS_MAX, "voters", "additional members do not vote"},
+        {"an HTTP request", SERVER_BODY_MAX, "bytes in the body", "HTTP status 413"},
+        {"an HTTP request", CONN_HEAD_MAX, "bytes in the URL and the headers",
+         "HTTP status 414 or 431"},
+        {"a health check", HEALTH_TAGS_MAX, "tags", "HTTP status 503"},
         {"`pending_restart_reason`", PG_PENDING_SIZE - 1, "bytes",
-         "the rest is counted: `and 3 more`"},
-        {"a clone", FILES_TABLESPACES_MAX, "tablespaces", "a warning; empty the others by hand"},
-        {"the history", CLUSTER_HISTORY_MAX, "primaries", "the oldest are forgotten"},
+         "the remaining parameters are only counted: `and 3 more`"},
+        {"a clone", FILES_TABLESPACES_MAX, "tablespaces",
+         "a warning; if the clone fails, empty the directories of the others manually"},
+        {"the history of primaries", CLUSTER_HISTORY_MAX, "entries",
+         "the oldest entries are removed"},
   /* clang-format on */
     };
 
@@ -256,7 +259,7 @@ static void add_others(struct text *page)
     }
 }
 
-/* REWRITE=1 in the environment writes the page anew; `make docs` does that. */
+/* REWRITE=1 in the environment rewrites the page; `make docs` does that. */
 static void test_the_manual_has_each_limit(void **state)
 {
     static const char path[] = "docs/reference/limits.md";
@@ -271,12 +274,11 @@ static void test_the_manual_has_each_limit(void **state)
         &page, "# Limits\n\n"
                "<!-- `make docs` writes this page, see tests/io/test_conf_limits.c. Do not edit "
                "it. -->\n\n"
-               "`pgbaton --validate-config` and a change of the dynamic configuration refuse a "
-               "setting that "
-               "is too large, and name it.\nA node that is a member already starts with a warning "
-               "if it can. "
-               "`bootstrap.dcs` stands for the whole dynamic configuration.\n\n"
-               "| what | at most | beyond that |\n|---|---|---|\n");
+               "`pgbaton --validate-config` reports each setting that exceeds its limit, and a "
+               "change of the dynamic configuration that exceeds a limit is rejected.\n"
+               "A node that is already a member logs a warning instead, and still starts if it "
+               "can. In this table, `bootstrap.dcs` means the whole dynamic configuration.\n\n"
+               "| item | limit | if the limit is exceeded |\n|---|---|---|\n");
     add_settings(&page);
     add_others(&page);
     assert_false(text_overflowed(&page));
