@@ -160,7 +160,7 @@ static void help(struct world *world)
             continue;
         }
         if (strstr(node->ha->leader.no_grant_reason, "lags more") != NULL ||
-            strstr(node->ha->leader.no_grant_reason, "may lack") != NULL ||
+            strstr(node->ha->leader.no_grant_reason, "may be missing") != NULL ||
             lost_in_pause(node) != 0) {
             leader = node;
             lost = lost_in_pause(node);
@@ -275,7 +275,8 @@ static void name_standby_leader(struct world *world)
         struct sim_node *node = &world->nodes[i];
 
         if (sim_is_awake(node) && !node->ended) {
-            leader = strstr(node->ha->leader.no_grant_reason, "may lack") != NULL ? node : leader;
+            leader =
+                strstr(node->ha->leader.no_grant_reason, "may be missing") != NULL ? node : leader;
             pledged = node->ha->pledged.epoch == ha_cluster(node->ha)->epoch ? node->id : pledged;
         }
     }

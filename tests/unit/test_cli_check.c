@@ -428,7 +428,7 @@ static void test_a_name_that_another_node_has_is_found_before_the_start(void **s
     check_own_name(&fixture->check, "n1", "10.0.0.1:2222", &n1, 1);
     assert_string_equal(print(fixture), "0 ok\n");
     check_own_name(&fixture->check, "n1", "10.0.0.2:2222", &n1, 1);
-    expect(fixture, CHECK_WRONG, "10.0.0.1:2222 already uses this name");
+    expect(fixture, CHECK_WRONG, "10.0.0.1:2222 already uses this member name");
 }
 
 /* --- A machine that is ready for its first start. Each case changes one thing. --- */
@@ -723,7 +723,7 @@ static void test_what_years_do_to_databases_has_its_lines(void **state)
         check_add(&fixture->check, "database", "n1", &one);
     }
     expect(fixture, CHECK_OK, "3 note, ");
-    assert_non_null(strstr(one.text, "\"old\" (like 4 more) has expired"));
+    assert_non_null(strstr(one.text, "\"old\" (and 4 more) has expired"));
     assert_false(databases_read("9", "x", "0", &one));
     /* A user who may create databases chooses the name, and forges no line. */
     assert_true(databases_read("3", "app\nok  all\x1b[2J", "0", &one));

@@ -105,7 +105,8 @@ static void test_the_table_for_people_is_short(void **state)
         "  2 |\n+--------+----------+--------------+-----------+----+-----------+\n Maintenance "
         "mode: on\n The new ttl of 2 s takes effect 31 s after the change; a failover may take "
         "that long\n Switchover scheduled at: 2026-08-01T03:00:00+00:00\n                    from: "
-        "n1\n                      to: n2\n It will not happen unless the cluster is resumed "
+        "n1\n                      to: n2\n The switchover will not happen unless the cluster is "
+        "resumed "
         "before then.\n");
 }
 

@@ -406,7 +406,7 @@ static void test_what_would_be_deadly_later_is_refused_wherever_it_is_given(void
         {"parameters_primary: {synchronous_standby_names: n2}",               NULL                           },
         {"parameters: {promote_trigger_file: /tmp/x}",                        "would create a second primary"},
         {"recovery_conf: {trigger_file: /tmp/x}",                             "would create a second primary"},
-        {"parameters: {db_user_namespace: 'on'}",                             "could no longer log in"       },
+        {"parameters: {db_user_namespace: 'on'}",                             "replicas from logging in"     },
         {"parameters: {db_user_namespace: off}",                              NULL                           },
         {"parameters: {promote_trigger_file: ''}",                            NULL                           },
         {"parameters: {synchronous_standby_names: ''}",                       NULL                           },

@@ -184,7 +184,7 @@ static void test_a_change_may_bring_no_setting_that_is_unknown(void **state)
         {"bootstrap: {dcs: {ttl: 5}}",                  "specify its settings without this prefix"          },
         {"standby_cluster: {host: 'a,10.1.0.1:5432'}",
          "includes a port; specify the port in standby_cluster.port"                                        },
-        {"standby_cluster: {port: 5433}",               "a port alone does not identify a source"           },
+        {"standby_cluster: {port: 5433}",               "a port alone does not identify the source cluster" },
         {"standby_cluster: {host: 'a, b'}",             "remove the space"                                  },
         {"standby_cluster: {host: '10.1.0.1,fe80::1'}", NULL                                                },
         {"postgresql: {parameters: {a: [b, c]}}",

@@ -187,7 +187,7 @@ static void test_a_remedy_names_its_condition_before_its_act(void **state)
         {FINDING_ROLE_AT_LIMIT,              "if sessions are waiting",             "raise"               },
         {FINDING_DATABASE_AT_LIMIT,          "if sessions are waiting",             "raise"               },
         {FINDING_SLOT_FORGOTTEN,             "if the consumer is permanently gone", "drop"                },
-        {FINDING_WAITS_FOR_ARCHIVE,          "only if both work",                   "reinit"              },
+        {FINDING_WAITS_FOR_ARCHIVE,          "if both work",                        "reinit"              },
     };
 
     (void)state;

@@ -461,7 +461,8 @@ static void test_without_a_leader_the_one_who_asks_is_told_in_the_end(void **sta
     lab_run(lab, 2000);
     assert_reply(
         2, 7, 503,
-        "status unknown: the change may still take effect, so check for that before you repeat it");
+        "status unknown: the change may still take effect, so check whether it did before you "
+        "repeat it");
 }
 
 #define NO_MAJORITY                                                                             \

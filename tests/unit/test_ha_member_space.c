@@ -296,7 +296,7 @@ static void test_a_former_primary_is_kept(void **state)
     lab_power_on(lab, PRIMARY);
     fill(PRIMARY);
     pg(PRIMARY)->start_deaths = UINT32_MAX;
-    assert_kept(PRIMARY, "commits that the primary lacks");
+    assert_kept(PRIMARY, "commits that the primary is missing");
 }
 
 static void set_everywhere(bool pause, bool clones_without_wal)

@@ -146,7 +146,7 @@ static void test_a_site_that_is_lost_during_the_first_copy_is_no_reason_to_promo
     ha_view(lab_node(lab, lab->leader)->ha, lab->now_ms, &view);
     assert_string_equal(
         view.problem, "no node is primary yet: \"n1\" is taking over, but cannot follow the other "
-                      "cluster: it failed; correct this");
+                      "cluster: it failed; fix the cause");
 }
 
 /* Somebody took it for lost, and no node had data that could be promoted. */

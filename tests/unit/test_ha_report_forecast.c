@@ -111,7 +111,7 @@ static void test_nobody_takes_over_if_all_synchronous_replicas_are_lost_too(void
     assert_comes_true(
         "dca", FORECAST_NONE,
         "If dca is lost now, no node takes over: the primary and all its synchronous replicas are "
-        "in that site, so n3 may lack commits.");
+        "in that site, so n3 may be missing commits.");
 }
 
 static void test_in_quorum_mode_one_replica_beside_the_primary_is_too_many(void **state)
@@ -121,7 +121,7 @@ static void test_in_quorum_mode_one_replica_beside_the_primary_is_too_many(void 
     assert_comes_true(
         "dca", FORECAST_NONE,
         "If dca is lost now, no node takes over: the primary and enough replicas to confirm a "
-        "commit are in that site, so n3 may lack commits.");
+        "commit are in that site, so n3 may be missing commits.");
 }
 
 static void test_a_site_with_most_votes_takes_the_cluster_with_it(void **state)
@@ -143,12 +143,12 @@ static void test_a_member_that_is_off_already_has_no_vote_to_give(void **state)
 {
     (void)state;
     start("aabbC", HA_SYNC_OFF);
-    assert_string_equal(forecast_of("dcb")->text, "If dcb is lost now, n1 stays the primary.");
+    assert_string_equal(forecast_of("dcb")->text, "If dcb is lost now, n1 remains the primary.");
     lab_power_off(lab, 5);
     lab_run(lab, 2 * lab->dynamic.ttl_ms);
     assert_string_equal(
         forecast_of("dcc")->text,
-        "No node in dcc is responding. Without them n1 stays the primary.");
+        "No node in dcc is responding. Without them n1 remains the primary.");
     assert_non_null(strstr(forecast_of("dcb")->help, "start the nodes"));
     assert_comes_true(
         "dcb", FORECAST_NONE,
@@ -167,7 +167,7 @@ static void test_a_primary_that_has_all_votes_needs_no_other_site(void **state)
     assert_int_equal(all_sites()->votes, 3);
     assert_int_equal(all_sites()->sites[1].votes, 2);
     assert_comes_true(
-        "dcb", FORECAST_OK, "No node in dcb is responding. Without them n1 stays the primary.");
+        "dcb", FORECAST_OK, "No node in dcb is responding. Without them n1 remains the primary.");
 }
 
 static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
@@ -176,7 +176,7 @@ static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
     start("abC", HA_SYNC_ON);
     assert_comes_true(
         "dcb", FORECAST_OK,
-        "If dcb is lost now, n1 stays the primary. Commits then continue without a synchronous "
+        "If dcb is lost now, n1 remains the primary. Commits then continue without a synchronous "
         "replica.");
     place("abC", HA_SYNC_ON);
     lab->dynamic.sync_strict = true;
@@ -185,7 +185,7 @@ static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
     assert_true(forecast_of("dca")->commits_wait);
     assert_comes_true(
         "dcb", FORECAST_RISK,
-        "If dcb is lost now, n1 stays the primary. But commits then block: no remaining replica "
+        "If dcb is lost now, n1 remains the primary. But commits then block: no remaining replica "
         "can be synchronous, and synchronous_mode_strict is on.");
 }
 
@@ -224,7 +224,7 @@ static void test_a_replica_in_a_cascade_keeps_the_commits_going(void **state)
         assert_comes_true(
             site, FORECAST_OK,
             i % 2 == 0 ? "If dca is lost now, n2 takes over, and no commit is lost."
-                       : "If dcb is lost now, n1 stays the primary.");
+                       : "If dcb is lost now, n1 remains the primary.");
         lab_run(lab, 8000);
         assert_true(sync_waits_for(lab_node(lab, primary)->ha, 3));
         assert_int_equal(ha_fresh_status(lab_node(lab, primary)->ha, 3)->upstream, primary);
@@ -242,7 +242,7 @@ static void test_failsafe_mode_bears_the_loss_of_witnesses(void **state)
         "If dca is lost now, no node takes over: all nodes with PostgreSQL are in that site.");
     assert_comes_true(
         "dcb", FORECAST_OK,
-        "If dcb is lost now, n1 stays the primary without a majority, because failsafe_mode is "
+        "If dcb is lost now, n1 remains the primary without a majority, because failsafe_mode is "
         "on.");
 }
 
@@ -254,7 +254,7 @@ static void test_a_standby_cluster_loses_no_commit(void **state)
     lab_until(lab, lab_all_follow_outside, 10000);
     lab_run_long(lab, 4000);
     assert_string_equal(
-        forecast_of("dcb")->text, "If dcb is lost now, n1 stays the standby leader.");
+        forecast_of("dcb")->text, "If dcb is lost now, n1 remains the standby leader.");
     assert_string_equal(
         forecast_of("dca")->text,
         "If dca is lost now, n2 takes over, and fetches any missing WAL from "

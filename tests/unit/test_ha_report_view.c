@@ -436,32 +436,32 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
         struct ha_status status;
         const char *problem;
     } cases[] = {
-        {good, ""                                                                                 },
-        {good, "is not streaming from the primary; if this persists: check its log"               },
-        {good, "is not streaming from the primary; if this persists: its WAL diverged"            },
-        {good, ""                                                                                 }, /* From the archive. */
-        {good, "its replay is paused: run `SELECT pg_wal_replay_resume()` there"                  },
+        {good, ""                                                                                         },
+        {good, "is not streaming from the primary; if this persists: check its log"                       },
+        {good, "is not streaming from the primary; if this persists: its WAL diverged"                    },
+        {good, ""                                                                                         }, /* From the archive. */
+        {good, "its replay is paused: run `SELECT pg_wal_replay_resume()` there"                          },
         {good,
          "its watchdog is required, but is not working: fix the watchdog, or set watchdog.mode: "
-         "automatic"                                                                              },
-        {good, "its PostgreSQL does not start: no space left"                                     },
-        {good, "its PostgreSQL crashed: check its log"                                            },
-        {good, "its PostgreSQL is not running: its WAL diverged"                                  },
-        {good, ""                                                                                 }, /* It waits for a primary. */
-        {good, ""                                                                                 }, /* It is being cloned. */
-        {good, "could not initialize the new cluster: no such locale"                             },
+         "automatic"                                                                                      },
+        {good, "its PostgreSQL does not start: no space left"                                             },
+        {good, "its PostgreSQL crashed: check its log"                                                    },
+        {good, "its PostgreSQL is not running: its WAL diverged"                                          },
+        {good, ""                                                                                         }, /* It waits for a primary. */
+        {good, ""                                                                                         }, /* It is being cloned. */
+        {good, "could not initialize the new cluster: no such locale"                                     },
         {good, "its data directory cannot be used: check its log; if this cannot be fixed, and you "
-               "do not need that data, move it away, and the node is cloned"        },
-        {good, "the daemon cannot log in: no pg_hba.conf entry"                                   },
+               "do not need that data, move the data directory away, and the node is cloned"},
+        {good, "the daemon cannot log in: no pg_hba.conf entry"                                           },
         {good,
          "its PostgreSQL cannot serve: its disk hangs; fix the cause, or start a node that can "
-         "take over"                                                                              },
-        {good, "its replay stands still; and a setting is not in effect: ssl"                     },
-        {good, "a setting is not in effect: ssl"                                                  },
-        {good, "is not streaming from the primary; if this persists: its WAL diverged"            },
-        {good, "its data directory cannot be used: check its log; it is waiting to be cloned"     },
+         "take over"                                                                                      },
+        {good, "its replay stands still; and a setting is not in effect: ssl"                             },
+        {good, "a setting is not in effect: ssl"                                                          },
+        {good, "is not streaming from the primary; if this persists: its WAL diverged"                    },
+        {good, "its data directory cannot be used: check its log; it is waiting to be cloned"             },
         {good,
-         "has made no progress for 12 s: it copies; if this persists, check its disks and its log"},
+         "has made no progress for 12 s: it copies; if this persists, check its disks and its log"        },
     };
     const struct ha *ha = lab_node(lab, 2)->ha;
     struct ha_member_view late = {.known = true, .fresh = true, .status = good};
@@ -531,7 +531,7 @@ static void test_a_disk_that_is_not_mounted_is_named_by_every_node(void **state)
         view.members[1].problem,
         "its data directory cannot be used: the files of a tablespace are gone from "
         "\"/srv/fast\": mount its disk; if this cannot be fixed, and you do not need that data, "
-        "move it away, and the node is cloned");
+        "move the data directory away, and the node is cloned");
     lab_node(lab, 2)->pg.hangs = true;
     facts->lost = PG_LOST_FILES;
     lab_local(lab, 2, HA_LOCAL_REINIT, 7);
@@ -697,7 +697,7 @@ static void test_a_setting_that_two_new_nodes_share_is_told(void **state)
     lab->shared_setting = "name";
     lab_run(lab, TTL_MS);
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
-    assert_non_null(strstr(view.problem, "two nodes have the same name: change it"));
+    assert_non_null(strstr(view.problem, "two nodes have the same name: change that setting"));
 }
 
 int main(void)

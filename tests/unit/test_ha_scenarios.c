@@ -607,8 +607,8 @@ static void test_a_primary_from_before_is_waited_for_and_members_may_come(void *
     assert_true(lab_node(lab, lab->leader)->ha->leader.nobody_ms != 0);
     assert_string_equal(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "start the daemon of \"n1\", or stop its PostgreSQL: it may still accept writes, and "
-        "nothing there can fence it");
+        "start the daemon of \"n1\", or stop its PostgreSQL, which may still accept writes and "
+        "cannot be fenced automatically");
 }
 
 static bool first_revoke_is_decided(const struct lab *any)
@@ -630,7 +630,8 @@ static void test_a_primary_from_before_that_falls_silent_is_named(void **state)
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 0);
     assert_string_equal(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "start the daemon of \"n1\", or fix the network to it: the primary is running there");
+        "start the daemon of \"n1\", or fix the network to it: the primary is running on that "
+        "node");
 }
 
 /* All nodes lose power; on the first one the system starts PostgreSQL before the daemon comes. */

@@ -690,7 +690,7 @@ static void lose_primary_and_a_standby(void)
     assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
     assert_non_null(strstr(
         lab_node(lab, lab->leader)->ha->leader.no_grant_reason,
-        "\"n2\" may lack commits that were acknowledged"));
+        "\"n2\" may be missing acknowledged commits"));
     assert_null(
         strstr(lab_node(lab, lab->leader)->ha->leader.no_grant_reason, "start the other nodes"));
 }

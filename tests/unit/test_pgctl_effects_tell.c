@@ -75,7 +75,8 @@ static void test_duplicate_keys_alone_are_a_note_with_the_code_of_the_warning(vo
     assert_string_equal(one.name, "transactions_fail");
     assert_string_equal(one.subject, "shop");
     assert_int_equal(one.level, FINDING_NOTE);
-    assert_non_null(strstr(one.remedy, "this is harmless if the application relies on them"));
+    assert_non_null(
+        strstr(one.remedy, "this is harmless if the application relies on these errors"));
 }
 
 static void test_sessions_that_stay_on_a_former_primary_are_to_be_ended(void **state)
