@@ -11,7 +11,7 @@ from switchover import switch_over
 pytestmark = pytest.mark.long
 
 CALL = "is being archived"
-LATER = "is archived after the start"
+LATER = "is archived when the daemon starts again"
 RESTART = "41 pgbaton.service restart running\n"
 REBOOT = "41 pgbaton.service stop running\n7 reboot.target start waiting\n"
 STOP = "41 pgbaton.service stop running\n"
@@ -131,4 +131,5 @@ def test_a_stop_does_not_call_an_archive_again_that_has_hung(lab):
     lab.wait_for(lambda: "archive_command is hung; check" in said(lab, last), "the finding")
     lab.stop_daemon(last)
     (lab.nodes[last].home / "hang").unlink()
-    assert "to archive: archive_command hangs" in said(lab, last) and CALL not in said(lab, last)
+    assert "to archive: archive_command is hung" in said(lab, last)
+    assert CALL not in said(lab, last)

@@ -172,7 +172,7 @@ def test_a_restore_test_says_how_far_it_came_if_wal_was_given_up(lab):
         said = lab.ctl("backup", "test", "--scratch", str(scratch), on=lab.replicas()[0]).stdout
     wait_for_the_end_of_the_gap(lab)
     assert "the restore worked" not in said
-    assert "you cannot restore past that gap" in said and "[wal_given_up]" in said
+    assert "you cannot restore to a time between that gap" in said and "[wal_given_up]" in said
     commit = re.search(r"the restored data is from \S+?.(\d\d:\d\d:\d\d)", said)
     assert re.search(rf"the restore reached the commit at \S+T\d\d{commit[1][2:]}", said), said
 

@@ -233,7 +233,7 @@ def test_a_younger_database_takes_all_and_a_dropped_one_comes_back(lab, node):
     for name, fetches in (("young", 1), ("other", 2)):
         lab.sql(None, f"CREATE DATABASE {name} TEMPLATE shop")
         with copy(node, "latest", "--database", name) as said:
-            assert re.search("(includes|restarts with) all databases", said)
+            assert "includes all databases" in said
             assert said.count("Restoring the") == fetches
             assert ask_copy(node, name, PARTITIONS) == ask_copy(node, "shop", PARTITIONS) == rows
     [drop] = drops(restore(node, "--list-drops", "--since", since))

@@ -390,7 +390,8 @@ def test_a_copy_of_one_database_begins_again_if_replay_needs_the_others(lab, nod
     cause(lab, node)
     psql(node, "shop", "TRUNCATE import; INSERT INTO import VALUES (7)")
     with copy(node, "latest", "--database", "shop") as said:
-        assert "restarts with all databases, because replay failed" in said and "PANIC" not in said
+        assert "starts again and now includes all databases, because replay failed" in said
+        assert "PANIC" not in said
         assert said.count("Restoring the") == 2
         assert ask_copy(node, "shop", "TABLE import") == "7"
         assert ask_copy(node, "other", "SELECT 1") == "1"

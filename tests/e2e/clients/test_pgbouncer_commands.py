@@ -198,7 +198,7 @@ def test_a_reject_that_hides_a_line_is_told_before_the_question_and_is_a_warning
     found = wait_for(lambda: site.findings("n1").get("pooler_rule_hides"), "finding")
     assert found["Level"] == "warning"
     wait_for(lambda: not site.serves("n1"), "rejected login")
-    wait_for(lambda: "Warning: it therefore rejects" in site.ctl("pgbouncer enable --check"),
+    wait_for(lambda: "Warning: PgBouncer therefore rejects" in site.ctl("pgbouncer enable --check"),
              "warning")
     assert "PgBouncer" not in site.set_lines([*hiding, "host app1 app2 all reject"])
 

@@ -1211,7 +1211,7 @@ def test_the_state_of_another_cluster_is_refused(cluster, dump):
 def test_other_data_than_those_of_the_state_have_to_be_meant(cluster, dump):
     give_state(cluster, "7700000001000001", lsn="0/8FFFFFF")
     refused(cluster.ctl("state", "load", str(dump), answers="n\n"),
-            "The data is older than the file: it ends at 0/8FFFFFF",
+            "The PostgreSQL data is older than the state file: its WAL ends at 0/8FFFFFF",
             "another node may have newer data")
     cluster.view["system_identifier"] = "1"
     refused(cluster.ctl("state", "load", str(dump), answers="n\n"), "from a different initdb")
@@ -1441,7 +1441,7 @@ def test_an_upgrade_that_has_stopped_half_way_is_taken_back(cluster, tmp_path, h
     (make_upgraded if has_left else stay_behind)(tmp_path, cluster.settings)
     take_control_away(tmp_path)
     (tmp_path / "18/data.rest").mkdir()
-    assert "When every node has gone back" in well(take_back(cluster, tmp_path))
+    assert "When every node is back on the old version" in well(take_back(cluster, tmp_path))
     assert (tmp_path / "15/data/global/pg_control").exists() and not (tmp_path / "18/data").exists()
     assert yaml.safe_load(cluster.settings.read_text())["postgresql"]["data_dir"] == str(tmp_path / "15/data")
     assert [path.read_text() for path in (tmp_path / "raft").iterdir()] == ["old"]

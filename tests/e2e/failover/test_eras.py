@@ -96,7 +96,8 @@ def test_a_repaired_primary_ends_the_later_era_only_if_that_is_lost_and_the_oper
     with lab.undisturbed():
         for options in ([], ["--discard-newer-data"]):
             said = refused(lab, old, "recover", "--force", *options)
-            assert lab.nodes[first].address in said and "empty raft.data_dir" in said
+            assert lab.nodes[first].address in said
+            assert "delete the contents of raft.data_dir" in said
 
     def is_refused_without_hearing():
         return "Start those nodes" in refused(lab, old, "recover", "--force")

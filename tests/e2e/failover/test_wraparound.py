@@ -75,7 +75,7 @@ def assert_what_may_be_meant_is_a_note(lab):
     found = lab.wait_for(lambda: meant <= set(now := findings(lab)) and now, "the notes")
     assert {found[code]["level"] for code in meant} == {"note"}
     assert not {"wraparound_stop", "wraparound_near"} & set(found)
-    assert '"gone" (like 1 more)' in found["password_expired"]["text"]
+    assert '"gone" (and 1 more)' in found["password_expired"]["text"]
     rows = json.loads(lab.ctl("check", "-f", "json", check=False, on=lab.wait_for_primary()).stdout)
     assert sorted((row["State"], row["Subject"]) for row in rows if row.get("Code") in meant) == [
         ("ok", "gone"), ("ok", "retired"), ("ok", "shop"), ("ok", "shop")]

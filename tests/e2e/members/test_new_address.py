@@ -60,14 +60,15 @@ def test_a_primary_that_comes_back_with_a_new_address_joins_with_its_data(lab):
         lab.start(name)
         assert node.daemon.wait(PATIENCE) == 1
         # Each node is in this state if all have new addresses, and it cannot tell the two apart.
-        refusal = node.log.read_text().partition("raft.partner_addrs lists none of its")[2]
-        assert "use raft.moved_addrs" in refusal
+        refusal = node.log.read_text().partition("raft.partner_addrs lists none of the")[2]
+        assert "list the new addresses in raft.moved_addrs" in refusal
         node.settings_file.write_text(settings)
         lab.recover()
         assert table.stat().st_ino == inode
     lab.wait_for(lambda: lab.voters() == set(lab.nodes), "its vote")
     assert lab.members()[name]["host"] == node.address
-    assert any("only a clone of it" in other.log.read_text() for other in lab.nodes.values())
+    assert any("only a clone of that member" in other.log.read_text()
+               for other in lab.nodes.values())
 
     lab.ctl("switchover", "--leader", lab.primary(), "--candidate", name, "--force")
     lab.wait_until_healthy()

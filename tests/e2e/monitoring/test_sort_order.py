@@ -91,7 +91,7 @@ def wait_for_reads(lab, name, status):
 def follow_the_remedy(lab, primary, database="shop"):
     """Returns the statement that has renewed the record."""
     lab.wait_for(lambda: findings(lab, primary).get(primary, {}).get("code") == CODES[1], CODES[1])
-    statement = re.fullmatch(r"run REINDEX DATABASE there, and then (.*)",
+    statement = re.fullmatch(r"run REINDEX DATABASE in that database, and then (.*)",
                              findings(lab, primary)[primary]["remedy"])[1]
     assert sql(lab, primary, f"REINDEX DATABASE {database}", database) == []
     assert sql(lab, primary, statement, database) == []

@@ -53,9 +53,9 @@ NOBODY = {**FORECAST, "state": "none", "successor": None, "reason": "all replica
           "candidates": [{"name": name, "text": "is 45 MB behind"} for name in ("n2", "n3")]}
 SITES = {**FORECAST, "voters": 5, "votes": 5, "sites": [
     {"name": "dc1", "votes": 2, "state": "none", "help": "let commits wait for `another` site",
-     "text": "If dc1 is lost now, no node takes over: n3 may lack commits."},
+     "text": "If dc1 is lost now, no node takes over: n3 may be missing commits."},
     {"name": MARKUP, "votes": 2, "state": "ok", "help": None,
-     "text": f"If {MARKUP} is lost now, n1 stays the primary."}]}
+     "text": f"If {MARKUP} is lost now, n1 remains the primary."}]}
 NO_QUORUM = {**NOBODY, "state": "no_primary", "candidates": [],
              "text": "This node has no quorum and sees no primary."}
 AFTER_FAILOVER = {

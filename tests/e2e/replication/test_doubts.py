@@ -110,7 +110,7 @@ def test_a_crashed_primary_is_a_note_only_if_its_wal_could_not_be_compared(lab):
     hidden = [path.rename(new.home / path.name)
               for path in new.data.glob("pg_wal/" + "?" * 24) if path.name <= last]
     lab.start(old)
-    lab.wait_for(lambda: "continues without the check" in lab.node(old).log.read_text(),
+    lab.wait_for(lambda: "continues without comparing its WAL" in lab.node(old).log.read_text(),
                  "the comparison")
     for path in hidden:
         path.rename(new.data / "pg_wal" / path.name)

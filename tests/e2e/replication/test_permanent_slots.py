@@ -144,7 +144,7 @@ def test_a_slot_that_cannot_be_made_does_not_stop_the_others(lab):
         lab.patch_config({"slots": {"first": {}, "second": {}}})
         lab.wait_for(lambda: all("second" in slots(lab, name) for name in lab.nodes), "the other")
         assert "first" not in slots(lab, primary)
-        told = 'could not make the replication slot "first"'
+        told = 'could not create the replication slot "first"'
         assert lab.nodes[primary].log.read_text().count(told) == 1
     finally:
         obstacle.unlink()

@@ -73,7 +73,6 @@ def test_a_clone_is_made_again_if_a_database_was_copied_meanwhile(lab):
     assert lab.sql(f"{dsn(node.address)} dbname=twin", COUNT) == [(0,)]
     assert "trying again: a database was created" in node.log.read_text()
     assert "keeping this clone anyway" not in node.log.read_text()
-    assert "may have wrong rows" not in node.log.read_text()
     assert "may have incorrect rows" not in node.log.read_text()
 
 

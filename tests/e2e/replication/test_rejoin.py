@@ -88,8 +88,8 @@ def test_a_server_is_killed_if_other_files_are_mounted_over_its_own(lab):
     net.run("mount", "--bind", str(late), str(node.data))
     try:
         lab.wait_for(lambda: not os.path.exists(f"/proc/{postmaster}"), "the end of the server")
-        lab.wait_for(lambda: "a different database was mounted or copied" in node.log.read_text(),
-                     "the reason")
+        lab.wait_for(lambda: "a different data directory was mounted or copied"
+                     in node.log.read_text(), "the reason")
         lab.wait_for(lambda: "cannot be used" in lab.ctl("list").stdout, "a look at the new files")
     finally:
         net.run("umount", "--lazy", str(node.data))
@@ -415,6 +415,6 @@ def test_a_rewind_keeps_no_blocks_that_were_written_without_wal(is_database):
         lab.start()
         lab.wait_until_healthy()
         if is_database:
-            assert "it must be cloned instead" in lab.node(old).log.read_text()
+            assert "this node must be cloned instead" in lab.node(old).log.read_text()
         else:
             assert seen.stat().st_size == 0

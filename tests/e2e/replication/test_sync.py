@@ -16,6 +16,7 @@ from lab import ASYNC, POSTGRES_PORT, POSTGRES_PROGRAMS, BareLab, dsn, now
 IS_BARE = True
 DCS = {"synchronous_mode": "quorum"}
 
+UNPROVEN = "may be missing acknowledged commits"
 WAL_ENDS_WITH_PAGE = "SELECT mod(pg_last_wal_receive_lsn() - '0/0', 8192) = 0"
 
 
@@ -95,7 +96,7 @@ def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up
         finally:
             receiver.kill()
             receiver.wait()
-        lab.wait_for(lambda: "may lack commits" in lab.ctl("list", check=False).stdout, "no proof")
+        lab.wait_for(lambda: UNPROVEN in lab.ctl("list", check=False).stdout, "no proof")
         lab.net.heal()
         lab.start(primary)
         lab.sql(lab.wait_for_primary(), "TABLE confirmed")
@@ -230,7 +231,7 @@ def test_names_that_were_empty_for_a_moment_while_commits_waited_end_the_proof()
                      and "while commits were waiting" in log.read_text(), "a doubt")
         lab.wait_for(lambda: "every commit waits" in lab.ctl("list").stdout, "a later status")
         lab.kill_node(primary)
-        lab.wait_for(lambda: "may lack commits" in lab.ctl("list", check=False).stdout, "no proof")
+        lab.wait_for(lambda: UNPROVEN in lab.ctl("list", check=False).stdout, "no proof")
 
 
 def test_a_subscription_whose_commits_do_not_wait_is_told(lab):
@@ -500,7 +501,7 @@ def test_a_restored_backup_does_not_pass_for_the_files_that_confirmed_commits(la
     backup.rename(node.data)
     (node.raft / "high-water").unlink(missing_ok=True)  # As with a new raft.data_dir.
     lab.start(restored)
-    lab.wait_for(lambda: lab.ctl("list").stdout.count("may lack commits") >= 2, "a word about it")
+    lab.wait_for(lambda: lab.ctl("list").stdout.count(UNPROVEN) >= 2, "a word about it")
     assert lab.primary() is None
     lab.recover()
     assert lab.sql(lab.primary(), "TABLE after_backup") == []
@@ -588,7 +589,7 @@ def test_replicas_prove_nothing_about_commits_that_such_an_option_let_through(la
     lab.sql(primary, "CREATE TABLE unconfirmed ()")
     lab.wait_for(lambda: all(map(knows_its_lag, replicas)), "the next status of the primary")
     lab.kill_node(primary)
-    lab.wait_for(lambda: lab.ctl("list").stdout.count("may lack commits") >= 2, "a word about it")
+    lab.wait_for(lambda: lab.ctl("list").stdout.count(UNPROVEN) >= 2, "a word about it")
     lab.recover()
     assert lab.sql(lab.primary(), "TABLE unconfirmed") == []
     lab.patch_config({"synchronous_mode_strict": None})

@@ -139,7 +139,7 @@ def test_a_second_heading_in_the_local_settings_is_reported_and_refused_with_its
     place = "line 3 of /etc/pgbouncer/pgbaton-local.ini repeats the"
     status, said = machine.run("pgbatonctl", "pgbouncer", "enable", "--force")
     assert status == 1 and f"{place} section header [pgbouncer]" in said, said
-    warning = f"{place} heading [pgbouncer]"
+    warning = f"{place} section header [pgbouncer]"
     wait_for(lambda: warning in " ".join(primary.run("pgbatonctl", "list")[1].split()), "warning")
     assert writes_through(machine) == address(machine)
 
@@ -148,7 +148,7 @@ def test_a_second_heading_in_the_local_settings_is_reported_and_refused_with_its
     assert "line 1 of /etc/pgbouncer/my.ini" in machine.run("pgbatonctl", "pgbouncer", "enable")[1]
     more.write_text("max_client_conn = 500\n[users]\n;[pgbouncer]\n")
     succeed(machine, "pgbatonctl pgbouncer enable")
-    wait_for(lambda: "heading" not in primary.run("pgbatonctl", "list")[1], "end of the warning")
+    wait_for(lambda: "header" not in primary.run("pgbatonctl", "list")[1], "end of the warning")
     assert writes_through(machine) == address(machine)
 
 

@@ -50,7 +50,7 @@ def test_the_others_hear_that_a_node_has_another_database(cluster):
         wait_for(lambda at=machine: members(at)[odd.name]["State"] == "unknown"
                  or "another cluster" in succeed(at, "pgbatonctl list"), "end")
         said = " ".join(succeed(machine, "pgbatonctl list").split())
-        assert "its data directory belongs to another cluster" in said, said
+        assert "its PostgreSQL data directory belongs to another cluster" in said, said
     succeed(odd, f"rm -r {DATA}; mv {DATA}.own {DATA}; {START}")
     wait_until_whole(cluster)
 

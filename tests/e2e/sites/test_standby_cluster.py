@@ -287,8 +287,7 @@ def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
         go_to_other_site(lab)
         is_there = "SELECT to_regclass('rows') IS NOT NULL"
         lab.wait_for(lambda: lab.try_sql("b1", is_there) == [(True,)], "the table on site B")
-        # The line about the lagging host is no verdict on this node.
-        assert not re.search("diverged(?! WAL; trying the next host)", log.read_text())
+        assert "diverged" not in log.read_text()
 
 
 @pytest.fixture

@@ -178,7 +178,7 @@ def test_the_cluster_goes_back_to_the_moment_of_the_upgrade(lab):
     """What was written since is lost, and nothing else."""
     primary, [keeper, other] = lab.primary(), lab.replicas()
     status, said = Command(lab, primary, "--back").finish()
-    assert status == 1 and "Start on the replica that made a full copy" in said
+    assert status == 1 and "Run --back first on the replica that made a full copy" in said
     succeed(begin(lab, keeper, [primary, other], "--back"))
     for node in lab.nodes.values():
         node.data = node.data.with_name("data")
