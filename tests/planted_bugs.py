@@ -1133,7 +1133,7 @@ MUTANTS: list[tuple[str, ...]] = [
     ("raft-slow-is-rot", "a store that a slow disk does not show in time is thrown away",
      "raft/disk_sys.c", "err, TIMEOUT,", "err, CORRUPT,"),
     ("raft-killed-is-rot", "a store whose reader was killed is thrown away", "raft/disk_sys.c",
-     "err, IO,\n            \"something", "err, CORRUPT,\n            \"something"),
+     "err, IO,\n            \"the process", "err, CORRUPT,\n            \"the process"),
     ("raft-mark-first", "the mark is written before what it is about", "raft/store_uv.c",
      "    enum status status = write_entries(self, batch, err);\n",
      "    enum status status = mark_write(self->mark_dir, mark, err);\n\n"
