@@ -674,6 +674,9 @@ static void add_member_lines(
     }
     if (restart_at[0] != '\0') {
         text_addf(out, " %s: a restart is scheduled at %s\n", name, restart_at);
+        if (member_flag(cluster, "pause")) {
+            text_add(out, " That restart will not happen unless the cluster is resumed first.\n");
+        }
     }
 }
 

@@ -145,6 +145,17 @@ static void test_what_is_wrong_stands_below_the_table(void **state)
              " n4: creating replica: 3 of 12 GB\n"));
 }
 
+static void test_a_pause_puts_a_scheduled_restart_in_doubt(void **state)
+{
+    const char *out = render(
+        *state,
+        "{\"scope\": \"demo\", \"pause\": true, \"members\": [{\"name\": \"n1\","
+        " \"scheduled_restart\": {\"schedule\": \"2026-08-01T03:00:00+00:00\"}}]}",
+        ROWS_PRETTY, false);
+
+    assert_non_null(strstr(out, "03:00:00+00:00\n That restart will not happen unless"));
+}
+
 static const char busy[] =
     "{\"scope\": \"demo\", " SYSTEM_IDENTIFIER ", \"members\": ["
     "{\"name\": \"n1\", \"role\": \"leader\", \"state\": \"running\", \"timeline\": 4,"
@@ -472,6 +483,7 @@ int main(void)
         cmocka_unit_test(test_the_table_for_people_is_short),
         cmocka_unit_test(test_ordinary_names_fit_into_80_columns),
         cmocka_unit_test(test_what_is_wrong_stands_below_the_table),
+        cmocka_unit_test(test_a_pause_puts_a_scheduled_restart_in_doubt),
         cmocka_unit_test(test_the_holder_of_a_lock_stands_before_the_replicas_that_wait_for_it),
         cmocka_unit_test(test_cells_of_several_lines_stand_between_rules),
         cmocka_unit_test(test_topology_hangs_replicas_below_their_upstream),
