@@ -32,7 +32,7 @@ def cluster_of_the_quick_start():
 
 def set_the_kernel_of_the_clients(lab):
     """As the manual asks for a program that logs in for each request."""
-    [settings] = manual.blocks(manual.section("clients", "Notice a lost node"), "text")
+    [settings] = manual.blocks(manual.section("clients", "Detect a lost node"), "text")
     net.run("ip", "netns", "exec", f"{lab.net.prefix}client", "sysctl", "-w",
             *settings.replace(" = ", "=").split())
 

@@ -60,7 +60,7 @@ def assert_limited(lab, database):
 
 def undo(lab):
     """Runs the commands of the manual, and returns what they print."""
-    section = manual.section("upgrades", "Get PostgreSQL's own catalogue back")
+    section = manual.section("upgrades", "Restore PostgreSQL's original catalog")
     node = lab.nodes["n1"]
     [script], [commands] = manual.blocks(section, "sql"), manual.blocks(section, "bash")
     (node.home / "undo.sql").write_text(script)

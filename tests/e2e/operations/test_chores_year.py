@@ -47,7 +47,7 @@ def test_a_year_needs_no_editor_ends_no_session_and_loses_no_row():
         lab.set_up("--ttl", str(TTL))
         lab.add_tester()
         primary = lab.wait_for_primary()
-        add, remove = lines_of("floating-address", "Change to another floating address")
+        add, remove = lines_of("floating-address", "Change the virtual IP")
         with lab.one_session(shipped.VIP) as early_rows:
             lab.everywhere("settings", "set", "site=dc1", "on_event=true", "tls.names=db.example")
             [login] = manual.blocks(manual.section("security", "Logins for HTTP"), "yaml")

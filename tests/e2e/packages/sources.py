@@ -137,7 +137,7 @@ def fail_over_and_restore(hosts, vip):
     sql(primary, "DROP TABLE orders, goods")
     # A restore needs a directory beside each tablespace.
     succeed(primary, "chgrp postgres /var/lib; chmod g+w /var/lib")
-    [restore, *_] = manual.lines(manual.section("restore", "Take the whole cluster back"))
+    [restore, *_] = manual.lines(manual.section("restore", "Restore the whole cluster"))
     succeed(primary, re.sub("'.*'", f"'{moment}'", manual.here(restore)), "y\n")
     assert [orders(host) for host in wait_until_whole(hosts)] == [before] * len(hosts)
     return primary

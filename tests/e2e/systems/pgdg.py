@@ -105,5 +105,5 @@ def rpms(debian):
 
 
 SYSTEM = rocky.Rocky("pgdg", f"{BASE}/bin", [f"postgresql{MAJOR}-server"],
-                     "Red Hat's family with PGDG's packages",
+                     "RHEL and its rebuilds with PGDG's packages",
                      {"pgdg": rpms, "appstream": redhat.appstream})

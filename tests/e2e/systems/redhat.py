@@ -106,4 +106,5 @@ def epel(debian):
 
 
 SYSTEM = rocky.Rocky("redhat", PLACES["bin"], ["postgresql-server", "postgresql-contrib"],
-                     "Red Hat's family with its own server", {"appstream": appstream, "epel": epel})
+                     "RHEL and its rebuilds with their own PostgreSQL",
+                     {"appstream": appstream, "epel": epel})
