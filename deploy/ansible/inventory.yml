@@ -1,4 +1,4 @@
-# A sample. Put the passwords into a vault. A host may also have a pgbaton_site, such as dc1.
+# Sample inventory. Store the passwords in a vault. A host may also have a pgbaton_site, such as dc1.
 pgbaton:
   hosts:
     n1: {ansible_host: 10.0.0.1, pgbaton_address: 10.0.0.1}
@@ -10,7 +10,7 @@ pgbaton:
     pgbaton_raft_password: ""
     pgbaton_superuser_password: ""
     pgbaton_replication_password: ""
-    # pgbaton_layout: pgdg # In Red Hat's family: the rpms of the PostgreSQL project.
+    # pgbaton_layout: pgdg # On RHEL and its rebuilds: use the PGDG packages.
     # pgbaton_tls_only: true
     # pgbaton_backup: /srv/backup
     # pgbaton_from_server: true

@@ -1,5 +1,5 @@
 # docs/automation.md explains this playbook.
-- name: A cluster of PostgreSQL under pgbaton
+- name: Deploy a PostgreSQL cluster with pgbaton
   hosts: pgbaton
   become: true
   gather_facts: false

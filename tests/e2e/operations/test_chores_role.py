@@ -32,7 +32,7 @@ def test_the_role_stops_only_where_it_would_take_a_change_back(tmp_path):
                        env=clean_environment(), check=True)
     assert file.read_text().count("# Changed by pgbatonctl: site\n") == 1
     [noting] = (task for task in yaml.safe_load((ROLE / "tasks/read.yml").read_text())
-                if task["name"] == "Note them")
+                if task["name"] == "Record the current settings")
     wanted = {"stale": old, "right": yaml.safe_load(file.read_text()) | {"on_event": "true"}}
     (tmp_path / "play.yml").write_text(yaml.safe_dump([{
         "hosts": "all", "gather_facts": False, "connection": "local",
@@ -89,7 +89,7 @@ def test_the_role_refuses_old_passwords_even_after_a_run_with_empty_ones(tmp_pat
                 "raft.password", "raft.old_password", "site",
                 "postgresql.authentication.superuser.password")))
     texts = passes("")
-    assert "would take that back" in run(old).stdout
+    assert "would revert that" in run(old).stdout
     assert passes("") == texts and not any("site" in text or old in text for text in texts)
 
     files["n2"].unlink()

@@ -393,7 +393,7 @@ def test_a_source_may_be_another_cluster_of_the_role_or_its_backups(tmp_path):
                 manual.here(f"hostssl {login} 10.0.0.2/32 scram-sha-256")
                 for login in ("replication replicator", "all postgres"))])
         playbook.run("--limit", "a")
-        assert "began without a source" in playbook.refusal(
+        assert "was created without a source" in playbook.refusal(
             "--limit", "a", pgbaton_from_server=True)
         one_server.wait_for_a_backup(sources.Host(n1, cluster.net))
         sql(n1, "CREATE TABLE t AS SELECT 1 AS n FROM pg_sleep(1.1)")  # Backups tell seconds.

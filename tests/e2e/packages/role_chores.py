@@ -26,7 +26,7 @@ def test_the_role_takes_no_chore_back_and_works_after_them(tmp_path_factory):
         assert machine.service("MainPID") == pid
 
         changed, said = settings(machine), playbook.refusal()
-        assert "would take that back" in said and "raft.password" in said and "vip" in said
+        assert "would revert that" in said and "raft.password" in said and "vip" in said
         playbook.variables.update(dict.fromkeys(passwords, ""),
                                   pgbaton_settings={"vip": [f"{VIP}/24"]})
         playbook.run()

@@ -105,7 +105,7 @@ def test_a_host_that_does_not_fit_the_inventory_is_refused(tmp_path):
     assert said["fits"].startswith("/usr/bin ")
     assert "pgbaton_package must be a .rpm file" in said["package"]
     assert "Set pgbaton_postgresql to 13" in said["version"]
-    assert "The systems of a and of b are not of one family" in said["family"]
+    assert "The systems of a and of b belong to different OS families" in said["family"]
 
 
 @needs_ansible

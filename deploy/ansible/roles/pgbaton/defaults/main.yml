@@ -4,7 +4,7 @@ pgbaton_cluster: ha
 pgbaton_site: ""
 pgbaton_postgresql: 15
 pgbaton_layout: ""
-# A task before the role has no pgbaton_row. It gets Debian's directory, or an error if the facts show another system.
+# pgbaton_row is undefined before the role runs. An earlier task gets Debian's directory, or an error if the facts show another system.
 pgbaton_data_dir: >-
   {{ pgbaton_row.home | default('/var/lib/postgresql') if ansible_facts.os_family | default('Debian') == 'Debian' else
      pgbaton_row.home }}/{{ pgbaton_postgresql }}/{{ pgbaton_cluster }}

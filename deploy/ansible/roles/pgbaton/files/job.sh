@@ -30,7 +30,7 @@ start)
     shift
     if runs; then
         [ "$*" != "$(cat $dir/arguments)" ] || exit 0
-        echo "\"pgbatonctl $(cat $dir/arguments)\" still runs. Wait for it, or run: systemctl stop $unit"
+        echo "\"pgbatonctl $(cat $dir/arguments)\" is still running. Wait for it, or run: systemctl stop $unit"
         exit 1
     fi
     forget

@@ -16,7 +16,7 @@
          | unique | reject('eq', pgbaton_first) | list }}
   block:
     # Any other module would print a page of JSON for a machine that is down.
-    - name: Try to reach each machine
+    - name: Check that each host is reachable
       ansible.builtin.wait_for_connection:
         timeout: 10
       delegate_to: "{{ item }}"
@@ -32,11 +32,11 @@
         pgbaton_up: "{{ pgbaton_tried.results | rejectattr('msg', 'defined') | map(attribute='item') | list }}"
 
     # With a node down, the next one that is taken may be needed for the quorum. So somebody has to ask for that.
-    - name: Stop for a machine that is down
+    - name: Fail if a host is unreachable
       ansible.builtin.fail:
         msg: >-
           Ansible cannot reach {{ pgbaton_down | join(', ') }}, so nothing was changed.
-          `ansible -m ping {{ pgbaton_down | first }}` says why. To go on with the other nodes, add
+          `ansible -m ping {{ pgbaton_down | first }}` shows why. To continue with the other nodes, add
           --limit '{{ pgbaton_down | map('regex_replace', '^', '!') | join(':') }}'.
       when: pgbaton_down | intersect(ansible_play_hosts) | length > 0
       run_once: true # noqa run-once[task]
@@ -45,7 +45,7 @@
     - name: Find the layout of each host
       ansible.builtin.import_tasks: layout.yml
 
-    - name: Look for the files of a node
+    - name: Look for existing node files
       ansible.builtin.shell: |
         if [ -e /etc/pgbaton/pgbaton.yaml ]; then
             echo settings
@@ -74,7 +74,7 @@
       changed_when: false
 
     # The question does not leave the machine, and has no secret, so any certificate will do.
-    - name: Ask the daemons
+    - name: Query the daemons
       ansible.builtin.uri:
         url: "{{ pgbaton_its_api }}/state"
         validate_certs: false
@@ -88,7 +88,7 @@
       failed_when: false # Silence proves nothing, and is judged below.
 
     # A node without a store and without data stays stopped: empty ones could begin a cluster.
-    - name: Sort the machines
+    - name: Classify the hosts
       ansible.builtin.set_fact:
         pgbaton_answering: "{{ pgbaton_states.results | selectattr('status', 'defined') | selectattr('status', 'gt', 0) | map(attribute='item') | list }}"
         pgbaton_stored: >-
@@ -105,7 +105,7 @@
       ansible.builtin.set_fact:
         pgbaton_is_new: "{{ pgbaton_used | length == 0 }}"
 
-    - name: Begin no cluster beside a machine that is down
+    - name: Refuse to create a cluster while a host is unreachable
       ansible.builtin.fail:
         msg: >-
           Ansible cannot reach {{ pgbaton_down | join(', ') }}, and no other machine shows that the
@@ -113,13 +113,13 @@
       when: pgbaton_down | length > 0 and (pgbaton_answering + pgbaton_stored) | length == 0
       run_once: true # noqa run-once[task]
 
-    - name: Refuse to guess
+    - name: Fail if it is unclear whether the cluster exists
       ansible.builtin.assert:
         that: pgbaton_is_new or (pgbaton_answering + pgbaton_stored) | length > 0
         fail_msg: >-
           No daemon answers, and no Raft store was found, but there are settings of pgbaton or a
           database on {{ pgbaton_used | join(', ') }}. So the cluster may exist, and
-          {{ pgbaton_first }} begins no new one. Mount the volumes there, and start the daemons. If
+          {{ pgbaton_first }} will not create a new one. Mount the volumes on those hosts, and start the daemons. If
           you do want a new, empty cluster, move /etc/pgbaton/pgbaton.yaml and the data directory
           away on those machines.
         quiet: true

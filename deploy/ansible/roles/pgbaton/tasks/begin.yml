@@ -7,5 +7,5 @@
   when: ansible_version.full is version(pgbaton_oldest_ansible, '<')
   run_once: true # noqa run-once[task]
 
-- name: Read where each system has PostgreSQL
+- name: Load the PostgreSQL paths for each operating system
   ansible.builtin.include_vars: layouts.yml

@@ -9,18 +9,18 @@
     pgbaton_stale: >-
       {{ pgbaton_unequal | select('match', '(' ~ pgbaton_had_changed | map('regex_escape') | join('|') ~ ')([.]|$)') | list }}
   block:
-    - name: Leave an unfinished rotation alone
+    - name: Fail if a password rotation is unfinished
       ansible.builtin.fail:
         msg: >-
           {{ inventory_hostname }} has an old and a new password. Nothing was changed. Finish `pgbatonctl secrets rotate` first.
       when: pgbaton_unequal | select('search', '[.](next|old)_password(_file)?$') | list | length > 0
 
-    - name: Refuse an inventory that would take a change back
+    - name: Refuse an inventory that would revert a change
       ansible.builtin.fail:
         msg: >-
-          pgbatonctl has changed {{ pgbaton_stale | join(', ') }} on {{ inventory_hostname }}, and the role would take that back.
+          pgbatonctl has changed {{ pgbaton_stale | join(', ') }} on {{ inventory_hostname }}, and the role would revert that.
           Nothing was changed. Leave the variables for the passwords empty, and give the other keys their values from
-          /etc/pgbaton/pgbaton.yaml, in their variables or in pgbaton_settings. Or take the change back with `pgbatonctl settings`.
+          /etc/pgbaton/pgbaton.yaml, in their variables or in pgbaton_settings. Or revert the change with `pgbatonctl settings`.
       when: pgbaton_stale | length > 0
 
 - name: Refuse a password that pgbatonctl has replaced on the other nodes

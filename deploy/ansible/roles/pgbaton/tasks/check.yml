@@ -1,9 +1,9 @@
 # Everything here runs before the role changes any settings.
-- name: Leave an unfinished setup alone
+- name: Fail if a setup is unfinished
   ansible.builtin.fail:
     msg: >-
-      `pgbatonctl setup` has begun to bring data to these hosts, and they have no primary yet. Nothing was changed. Set the variable
-      for that source to go on, or run `pgbatonctl setup --undo` on each host.
+      `pgbatonctl setup` started copying data to these hosts, and they have no primary yet. Nothing was changed. Set the variable
+      for that source to continue, or run `pgbatonctl setup --undo` on each host.
   when: not pgbaton_primary and (pgbaton_recovering | length > 0 or pgbaton_untouched | length > 0 and pgbaton_untouched == pgbaton_all_had)
   run_once: true # noqa run-once[task]
 
@@ -13,7 +13,7 @@
       - pgbaton_raft_password | default('') | string | length >= 16
       - pgbaton_superuser_password | default('') | string | length > 0
       - pgbaton_replication_password | default('') | string | length > 0
-    fail_msg: A variable is missing or wrong. The assertion names it, and docs/automation.md explains it.
+    fail_msg: A variable is missing or wrong. The failed assertion shows which, and docs/automation.md explains it.
     quiet: true
 
 - name: Keep what pgbatonctl has changed since the last run
@@ -32,7 +32,7 @@
          if pgbaton_has_source else pgbaton_differing }}
   ansible.builtin.fail:
     msg: >-
-      pgbatonctl has made the settings of {{ inventory_hostname }}, and the role would change or drop
+      pgbatonctl created the settings of {{ inventory_hostname }}, and the role would change or drop
       {{ pgbaton_lost | join(', ') }}. Nothing was changed. Leave the variables for the passwords empty, and give the other
       keys their values from /etc/pgbaton/pgbaton.yaml, in their variables or in pgbaton_settings.
   when: pgbaton_by_setup and pgbaton_lost | length > 0
@@ -46,14 +46,14 @@
          | reject('match', 'host(ssl)? replication replicator samenet ') | list }}
   ansible.builtin.fail:
     msg: >-
-      The role gives {{ inventory_hostname }} a pg_hba of its own, which wins over that of the cluster and lacks these lines:
+      The role gives {{ inventory_hostname }} its own pg_hba, which overrides the cluster's and lacks these lines:
       {{ pgbaton_lost | map('regex_replace', '(ldapbindpasswd|radiussecrets)=.*', '\1=...') | join('; ') }}.
       {{ 'The cluster runs with the lines of its source.' if pgbaton_heritage else 'Nothing was changed.' }} Add them to pgbaton_pg_hba.
   when:
     - pgbaton_wanted.postgresql.pg_hba is defined
     - pgbaton_own_had.postgresql is defined and pgbaton_own_had.postgresql.pg_hba is undefined and pgbaton_lost | length > 0
 
-- name: Refuse a new node that the primary would not let in
+- name: Refuse a new node that the primary would reject
   vars:
     pgbaton_lines: "{{ hostvars[pgbaton_primary[0]].pgbaton_had.postgresql.pg_hba | default([]) | select('search', ' replication ') | list }}"
   ansible.builtin.fail:
@@ -65,11 +65,11 @@
     - pgbaton_lines | length > 0 and pgbaton_lines | select('search', '/32 ') | list == pgbaton_lines
     - pgbaton_lines | select('contains', ' ' ~ pgbaton_address ~ '/') | list | length == 0
 
-- name: Turn on TLS only for all nodes together
+- name: Refuse to enable TLS on only some nodes
   ansible.builtin.fail:
-    msg: Each node needs its certificate before any node asks for one. Nothing was changed. Run the playbook without --limit.
+    msg: Each node needs its certificate before any node requires one. Nothing was changed. Run the playbook without --limit.
   when: pgbaton_lacks_certificates and not pgbaton_has_all
   run_once: true # noqa run-once[task]
 
-- name: Check the directory of the backups
+- name: Check the backup directory
   ansible.builtin.import_tasks: repository.yml

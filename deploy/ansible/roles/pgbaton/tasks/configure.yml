@@ -40,17 +40,17 @@
         msg: "{{ pgbaton_edited.stdout_lines }}"
       when: pgbaton_edited is changed
 
-    - name: Name the variables that are not in effect
+    - name: Report variables that are not in effect
       ansible.builtin.debug:
         msg: >-
           The cluster does not have the value of {{ pgbaton_in_vain | join(', ') }} that pgbaton_dcs or pgbaton_settings
-          names. To apply it, move it to pgbaton_config.
+          specifies. To apply it, move it to pgbaton_config.
       when: pgbaton_in_vain | length > 0
 
-    - name: Say what the loss of several nodes at once needs
+    - name: Warn about the loss of several nodes at once
       ansible.builtin.debug:
         msg: >-
-          If {{ pgbaton_losses }} nodes are lost at once, perhaps no node takes over by itself. For that, put
+          If {{ pgbaton_losses }} nodes are lost at once, automatic failover may not be possible. To allow it, put
           `synchronous_node_count: {{ pgbaton_losses }}` into pgbaton_config. Each commit then waits for that many replicas,
           even for a slow one in another site. To keep the quicker commits, put 1 there.
       when: >-
@@ -58,7 +58,7 @@
         'synchronous_mode' in pgbaton_has | combine(pgbaton_config)
 
 # Both commands need an answer from every node.
-- name: Set up the parts
+- name: Set up optional features
   when: pgbaton_down | length == 0 and not ansible_check_mode
   throttle: 1
   block:
@@ -70,12 +70,12 @@
 
     # The command turns them on when each node has left its mark in the repository. A new cluster has
     # no clients yet, so it gets the restart for archive_mode at once.
-    - name: Turn on backups
+    - name: Enable backups
       ansible.builtin.command: pgbatonctl backup enable {{ pgbaton_backup | quote }} {{ '--restart' if pgbaton_is_new else '' }}
       when: pgbaton_backup | length > 0
       changed_when: (pgbaton_now.stdout | from_yaml).auto_backup.directory | default('') != pgbaton_backup
 
-    - name: Read whether they are on
+    - name: Check whether backups are enabled
       ansible.builtin.command: pgbatonctl show-config
       when: pgbaton_backup | length > 0 and pgbaton_has_all
       run_once: true # noqa run-once[task]
@@ -86,12 +86,12 @@
     - name: Refuse a directory that the nodes do not share
       ansible.builtin.fail:
         msg: >-
-          Backups are not on, because the nodes do not see each other's files in {{ pgbaton_backup }}. Mount the same storage
+          Backups are not enabled, because the nodes do not see each other's files in {{ pgbaton_backup }}. Mount the same storage
           there on all of them.
       when: pgbaton_then is not skipped and (pgbaton_then.stdout | from_yaml).auto_backup.directory | default('') != pgbaton_backup
       run_once: true # noqa run-once[task]
 
-- name: Say what is left to do
+- name: Report the remaining steps
   ansible.builtin.debug:
     msg: Run the playbook again when {{ pgbaton_down | join(', ') }} can be reached, because a node that was left out may become the primary.
   when: pgbaton_down | length > 0

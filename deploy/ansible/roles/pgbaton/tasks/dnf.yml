@@ -37,10 +37,10 @@
       changed_when: pgbaton_installed.rc == 0
       failed_when: false # The next task says it with the remedy.
 
-    - name: Say why they are not installed
+    - name: Report why the installation failed
       ansible.builtin.fail:
         msg: >-
           dnf cannot install {{ pgbaton_missing.stdout_lines | join(', ') }} on {{ inventory_hostname }}. The role adds no repositories, so
-          check that the host has those of docs/install.md, and that pgbaton_postgresql and pgbaton_layout are right.
+          check that the host has those listed in docs/install.md, and that pgbaton_postgresql and pgbaton_layout are right.
           {{ pgbaton_installed.stderr | default(pgbaton_installed.msg) }}
       when: pgbaton_installed.rc != 0

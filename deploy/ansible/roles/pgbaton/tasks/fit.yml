@@ -9,10 +9,10 @@
   when: pgbaton_package | splitext | last in pgbaton_kinds.values() | reject('eq', pgbaton_kinds[pgbaton_row.installer]) | list
 
 # Their C libraries sort text differently, so an index would be wrong after a failover.
-- name: Refuse a new node beside those of another family
+- name: Refuse a new node with a different OS family
   ansible.builtin.fail:
     msg: >-
-      The systems of {{ pgbaton_kin | join(', ') }} and of {{ pgbaton_up | reject('in', pgbaton_kin) | join(', ') }} are not of one family. They may
+      The systems of {{ pgbaton_kin | join(', ') }} and of {{ pgbaton_up | reject('in', pgbaton_kin) | join(', ') }} belong to different OS families. They may
       sort text differently, which damages indexes after a failover. Nothing was changed. Give all nodes the same system.
   when: inventory_hostname not in pgbaton_configured and pgbaton_kin | length not in [0, pgbaton_up | length]
 
@@ -20,11 +20,11 @@
   ansible.builtin.fail:
     msg: >-
       {{ inventory_hostname }} has PostgreSQL {{ pgbaton_only_major }} in {{ pgbaton_row.programs }}, and pgbaton_postgresql is
-      {{ pgbaton_postgresql }}. The role replaces no server, and nothing was changed. Set pgbaton_postgresql to {{ pgbaton_only_major }}, or
+      {{ pgbaton_postgresql }}. The role does not replace a server, and nothing was changed. Set pgbaton_postgresql to {{ pgbaton_only_major }}, or
       remove {{ pgbaton_row.server_package }} if it has no data.
   when: pgbaton_only_major | string not in ['', pgbaton_postgresql | string]
 
-- name: Try the ports between the nodes, if one of them is new
+- name: Test the ports between the nodes if a node is new
   when: pgbaton_up | difference(pgbaton_configured) | length > 0 and pgbaton_up | length > 1
   vars:
     pgbaton_shut: "{{ pgbaton_knocked.stdout_lines | map('regex_findall', '[^ ]+') | list }}"
@@ -34,7 +34,7 @@
     pgbaton_about_firewall: >-
       {{ inventory_hostname }} cannot reach {% for host, its in pgbaton_shut | groupby(0) %}{{ host }} at {{ its | map('last') | sort | join(' and ') }}{{
       '.' if loop.last else ', nor ' }}{% endfor %}
-      A firewall such as firewalld or ufw may be in the way, and the role opens none. Open these ports between all nodes, as
+      A firewall such as firewalld or ufw may be blocking them, and the role does not open ports. Open these ports between all nodes, as
       docs/install.md shows under "Ports".
   block:
     - name: Connect to each port
@@ -52,7 +52,7 @@
         - inventory_hostname not in pgbaton_configured
         - pgbaton_shut_kinds | map('last') | map('length') | select('eq', pgbaton_givers | length) | list | length > 0
 
-    - name: Name the ports that a failover would need
+    - name: Report blocked ports that a failover would need
       ansible.builtin.debug:
         msg: "{{ pgbaton_about_firewall }}"
       when: pgbaton_shut | length > 0

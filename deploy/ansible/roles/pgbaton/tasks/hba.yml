@@ -1,5 +1,5 @@
 # A cluster with a source has its pg_hba in its configuration.
-- name: Let new nodes in, and ask clients for TLS if the inventory says so
+- name: Allow new nodes in pg_hba, and require TLS if configured
   ansible.builtin.command:
     cmd: pgbatonctl edit-config --apply - --force
     stdin: "{{ {'postgresql': {'pg_hba': pgbaton_source_hba}} | to_json }}"

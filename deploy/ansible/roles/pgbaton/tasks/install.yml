@@ -6,17 +6,17 @@
   ansible.builtin.include_tasks: install_dnf.yml
   when: pgbaton_row.installer == 'dnf'
 
-- name: Let the service set the floating address
+- name: Allow the service to manage the virtual IP
   when: "'vip' in pgbaton_settings"
   block:
-    - name: Make the folder for additions to the unit
+    - name: Create the drop-in directory for the unit
       ansible.builtin.file:
         path: /etc/systemd/system/pgbaton.service.d
         state: directory
         mode: "0755"
 
     # The package has this file among its documents, which small images of a system leave out.
-    - name: Give the service its rights
+    - name: Grant the required capabilities to the service
       ansible.builtin.copy:
         src: vip.conf
         dest: /etc/systemd/system/pgbaton.service.d/vip.conf
@@ -24,13 +24,13 @@
         mode: "0644"
       register: pgbaton_rights
 
-    - name: Let systemd read them # noqa no-handler
+    - name: Reload systemd # noqa no-handler
       ansible.builtin.systemd:
         daemon_reload: true
       when: pgbaton_rights is changed
 
 # The user postgres is new, so nobody could give it a new directory before.
-- name: Let PostgreSQL write to the directory of the backups
+- name: Make the backup directory writable for PostgreSQL
   ansible.builtin.shell: |
     dir={{ pgbaton_backup | quote }}
     runuser -u postgres -- test -w "$dir" && exit

@@ -1,10 +1,10 @@
-- name: Make the folder for the settings of Debian's tools
+- name: Create the configuration directory for Debian's PostgreSQL tools
   ansible.builtin.file:
     path: "{{ pgbaton_row.server_maker }}"
     state: directory
     mode: "0755"
 
-- name: Keep Debian from making a cluster of its own, which would take the port
+- name: Prevent Debian from creating a default cluster on the same port
   ansible.builtin.copy:
     content: "create_main_cluster = false\n"
     dest: "{{ pgbaton_row.server_maker }}/pgbaton.conf"
@@ -18,7 +18,7 @@
   register: pgbaton_copied
 
 # A new machine has empty or old lists. If a source is down, apt may still have what is needed.
-- name: Update the lists of apt, if something is to be installed
+- name: Update the apt cache if a package must be installed
   ansible.builtin.shell: |
     if {{ 'false' if pgbaton_copied is changed else 'true' }} &&
         states=$(dpkg-query --show --showformat '${db:Status-Status}\n' pgbaton {{ pgbaton_packages | map('quote') | join(' ') }}) &&
@@ -35,7 +35,7 @@
   ansible.builtin.fail:
     msg: >-
       apt has no {{ pgbaton_row.server_package }} for {{ inventory_hostname }}, but it has {{ pgbaton_offered.stdout_lines | sort | join(', ') }}.
-      Set pgbaton_postgresql to that version, or give the host the repository of the PostgreSQL project.
+      Set pgbaton_postgresql to that version, or add the PGDG repository to the host.
   when: pgbaton_offered.stdout_lines | default([]) | length > 0 and pgbaton_row.server_package not in pgbaton_offered.stdout_lines
 
 - name: Install PostgreSQL, and pgBackRest for backups
@@ -43,7 +43,7 @@
     name: "{{ pgbaton_packages }}"
     install_recommends: false
 
-- name: Leave the start of PostgreSQL to pgbaton
+- name: Disable the distribution's PostgreSQL service
   ansible.builtin.import_tasks: server_unit.yml
 
 # An upgrade replaces only the daemon, and PostgreSQL keeps running.

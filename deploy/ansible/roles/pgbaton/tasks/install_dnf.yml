@@ -6,7 +6,7 @@
   register: pgbaton_copied
 
 # dnf would go back to an older version without a word, and that needs the steps of docs/upgrades.md. rpm refuses it.
-- name: Compare it with the one that is installed
+- name: Compare the package with the installed version
   ansible.builtin.shell: |
     set -e
     wanted=$(rpm --query --package --nosignature /var/cache/pgbaton.rpm)
@@ -25,7 +25,7 @@
   vars:
     pgbaton_rpms: "{{ pgbaton_packages + (['openssl'] if pgbaton_lacks_certificates else []) }}"
 
-- name: Leave the start of PostgreSQL to pgbaton
+- name: Disable the distribution's PostgreSQL service
   ansible.builtin.import_tasks: server_unit.yml
 
 # An upgrade replaces only the daemon, and PostgreSQL keeps running. Ansible's module for dnf takes a file without a signature

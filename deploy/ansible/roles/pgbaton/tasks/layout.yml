@@ -5,7 +5,7 @@
     msg: pgbaton_layout is "{{ pgbaton_layout }}", and must be one of {{ pgbaton_layouts | join(', ') }}, or empty. Nothing was changed.
   when: pgbaton_layout not in ['', none] + pgbaton_layouts | list
 
-- name: Find out which packages of PostgreSQL this machine takes
+- name: Detect the PostgreSQL package layout
   ansible.builtin.command:
     cmd: sh
     stdin: "{{ lookup('template', 'layout.sh.j2') }}"
@@ -21,7 +21,7 @@
       {{ pgbaton_layouts | join(', ') }}.
   when: pgbaton_fitting.stdout_lines | length == 0
 
-- name: Note its layout
+- name: Record the layout
   vars:
     pgbaton_fit: "{{ pgbaton_layouts[pgbaton_fitting.stdout_lines[0]] }}"
   ansible.builtin.set_fact:

@@ -1,5 +1,5 @@
 # A failure on one node ends the play on all, so that a bad package or setting reaches only one.
-- name: Make or change the cluster
+- name: Create or update the cluster
   any_errors_fatal: true
   vars:
     pgbaton_asked_host: "{{ (pgbaton_answering + pgbaton_stored) | first | default(inventory_hostname) }}"
@@ -31,20 +31,20 @@
           - pgbaton_from_backup.to | default('') is string # YAML would drop the zone of a time without quotes.
           - not pgbaton_standby_of or pgbaton_standby_of not in pgbaton_nodes and hostvars[pgbaton_standby_of].pgbaton_address is defined
           - '[pgbaton_takes_server, pgbaton_from_backup, pgbaton_standby_of] | select | list | length <= 1'
-        fail_msg: A variable is missing or wrong. The assertion names it, and docs/automation.md explains it.
+        fail_msg: A variable is missing or wrong. The failed assertion shows which, and docs/automation.md explains it.
         quiet: true
 
     - name: Find out whether the cluster is new
       ansible.builtin.import_tasks: ask.yml
 
-    - name: Find out what the nodes have
+    - name: Read the current settings of the nodes
       ansible.builtin.import_tasks: read.yml
 
     - name: Refuse a source for a cluster that has other data
       ansible.builtin.fail:
         msg: >-
-          These hosts have a cluster that began without a source, and the role replaces no data. Nothing was changed. Remove
-          pgbaton_from_server, pgbaton_from_backup or pgbaton_standby_of, or take empty machines.
+          These hosts have a cluster that was created without a source, and the role never replaces data. Nothing was changed. Remove
+          pgbaton_from_server, pgbaton_from_backup or pgbaton_standby_of, or use empty machines.
       when: pgbaton_has_source and not pgbaton_heritage and (pgbaton_configured + pgbaton_stored + pgbaton_answering) | length > 0
       run_once: true # noqa run-once[task]
 
@@ -52,7 +52,7 @@
       ansible.builtin.import_tasks: fit.yml
 
     # All at once, because none of them serves without a majority.
-    - name: Start those that are stopped
+    - name: Start stopped nodes
       ansible.builtin.systemd:
         name: pgbaton
         state: started
@@ -60,13 +60,13 @@
       register: pgbaton_started
       failed_when: false # Its package or its settings may be what this run mends. It is started again below.
 
-    - name: Begin with the data of the source
+    - name: Create the cluster from the source's data
       ansible.builtin.include_tasks: source.yml
       when:
         - pgbaton_has_source
         - pgbaton_is_new or pgbaton_nodes[0] in pgbaton_configured and pgbaton_untouched | length == pgbaton_configured | length
 
-    - name: Ask the cluster
+    - name: Query the cluster
       when: (pgbaton_answering + pgbaton_stored) | length > 0
       delegate_to: "{{ pgbaton_asked_host }}"
       run_once: true # noqa run-once[task]
@@ -85,14 +85,14 @@
           failed_when: false
           no_log: true # Commands in it may have secrets.
 
-    - name: Refuse what would do harm
+    - name: Run the safety checks
       ansible.builtin.import_tasks: check.yml
 
     - name: Bring the pg_hba of a source into line with the inventory
       ansible.builtin.include_tasks: hba.yml
       when: pgbaton_heritage | length > 0
 
-    - name: Take one node after the other, the primary last, and then new nodes
+    - name: Configure one node at a time (replicas, primary, new nodes)
       ansible.builtin.include_tasks: turn.yml
       loop: "{{ pgbaton_order }}"
       loop_control:
@@ -100,7 +100,7 @@
       vars:
         pgbaton_tasks: node.yml
 
-    - name: Let one node after the other verify the certificates that all have now
+    - name: Enable certificate verification on one node at a time
       ansible.builtin.include_tasks: turn.yml
       loop: "{{ pgbaton_order if pgbaton_lacks_certificates and not ansible_check_mode else [] }}"
       loop_control:
@@ -109,7 +109,7 @@
         pgbaton_tasks: start.yml
         pgbaton_verifies: true
 
-    - name: Do the same for the pg_hba of a source
+    - name: Update the source's pg_hba for TLS
       ansible.builtin.include_tasks: hba.yml
       when: pgbaton_heritage | length > 0 and pgbaton_lacks_certificates
       vars:

@@ -1,27 +1,27 @@
 - name: Install
   ansible.builtin.import_tasks: install.yml
 
-- name: Make the authority of the cluster
+- name: Create the cluster's certificate authority
   ansible.builtin.command: pgbatonctl tls new-secret
   when: pgbaton_wants_tls and not pgbaton_authority and not pgbaton_has_own_authority and not ansible_check_mode
   register: pgbaton_made
   changed_when: true
   no_log: true
 
-- name: Keep it for the turns of the other nodes # noqa no-handler
+- name: Save the CA secret for the other nodes # noqa no-handler
   ansible.builtin.set_fact:
     pgbaton_new_authority: "{{ pgbaton_made.stdout }}"
   when: pgbaton_made is changed
   no_log: true
 
-- name: Begin the cluster
+- name: Bootstrap the cluster
   ansible.builtin.include_tasks: start.yml
   when: pgbaton_is_new and inventory_hostname == pgbaton_nodes[0] and pgbaton_nodes | length > 1
   vars:
     pgbaton_is_first: true
 
 # From here on the first node has the same settings as the others. If it loses its disk, it joins.
-- name: Run as one of the nodes
+- name: Run as a regular member
   ansible.builtin.import_tasks: start.yml
 
 - name: Wait until PostgreSQL has its certificate

@@ -12,7 +12,7 @@
     pgbaton_rpms: [pgbouncer]
 
 # The command needs an answer from every node. It also starts the watcher, and ends no session for that.
-- name: Turn on PgBouncer
+- name: Enable PgBouncer
   ansible.builtin.command: pgbatonctl pgbouncer enable
   throttle: 1
   register: pgbaton_pooled
@@ -24,7 +24,7 @@
   register: pgbaton_pooled_file
   no_log: true
 
-- name: Keep them
+- name: Save the PgBouncer settings
   ansible.builtin.set_fact:
     pgbaton_pooling: "{{ (pgbaton_pooled_file.content | b64decode | from_yaml).pgbouncer }}"
   no_log: true

@@ -9,7 +9,7 @@
   failed_when: false # If it is no file, the role fails when it writes it.
   no_log: true
 
-- name: Note them
+- name: Record the current settings
   ansible.builtin.set_fact:
     pgbaton_had: "{{ {} | combine(item.content | b64decode | from_yaml) }}"
     pgbaton_had_head: "{{ (item.content | b64decode).splitlines() | first }}"
@@ -36,7 +36,7 @@
   no_log: true
 
 # The first line of the settings notes this, so it does not depend on the variable for the source.
-- name: Note what the settings have from a source
+- name: Record the settings inherited from a source
   vars:
     pgbaton_notes: >-
       {{ ([inventory_hostname] + pgbaton_up) | map('extract', hostvars) | selectattr('pgbaton_had_head', 'defined')

@@ -1,4 +1,4 @@
-- name: Look for the directory of the backups
+- name: Look for the backup directory
   ansible.builtin.stat:
     path: "{{ pgbaton_backup }}"
     follow: true
@@ -6,7 +6,7 @@
   when: pgbaton_backup | length > 0
 
 # One that the role made would be on the disk of the node, and be lost with it.
-- name: Refuse a directory for the backups that is not there
+- name: Fail if the backup directory is missing
   ansible.builtin.fail:
     msg: >-
       {{ inventory_hostname }} has no directory {{ pgbaton_backup }}. Nothing was changed. Mount the storage that all nodes

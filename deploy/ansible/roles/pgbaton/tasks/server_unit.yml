@@ -1,5 +1,5 @@
 # `setup --from-server` takes only one server from this service, and may give it back.
-- name: Leave the start of PostgreSQL to pgbaton
+- name: Disable the distribution's PostgreSQL service
   ansible.builtin.systemd:
     name: "{{ pgbaton_row.server_unit }}"
     enabled: false

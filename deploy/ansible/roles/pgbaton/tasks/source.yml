@@ -6,7 +6,7 @@
     quiet: true
   loop:
     - that: pgbaton_has_all
-      remedy: A cluster with a source begins on all hosts together, so run the playbook without --limit.
+      remedy: A cluster with a source is created on all hosts together, so run the playbook without --limit.
     # An inventory that is used again for other machines must not take the stanza of a cluster that lives.
     - that: pgbaton_from_backup.purpose | default('') != 'lost' or pgbaton_is_lost | default(false) | bool
       remedy: The new cluster takes over the stanza. If no node of the old one will ever run again, add -e pgbaton_is_lost=true.
@@ -15,17 +15,17 @@
     - that: pgbaton_all_had | length > 0 or not query('vars', *pgbaton_passwords) | select | list
       remedy: The passwords come from pgbatonctl setup, so leave their three variables empty.
     - that: pgbaton_standby_of | length > 0 or not pgbaton_has_own_authority
-      remedy: The authority comes from pgbatonctl setup, so take its secret out of pgbaton_settings, and set pgbaton_tls.
+      remedy: pgbatonctl setup creates the CA, so remove its secret from pgbaton_settings, and set pgbaton_tls.
     - that: >-
         not (pgbaton_settings.keys() | intersect(['name', 'scope']) or pgbaton_settings.postgresql.authentication is defined or
              pgbaton_settings.raft | default({}) | list | intersect(['data_dir', 'self_addr', 'password', 'password_file']))
       remedy: >-
-        pgbatonctl setup chooses name, scope, postgresql.authentication, and the directory, address and password of raft, so take
-        them out of pgbaton_settings.
+        pgbatonctl setup chooses name, scope, postgresql.authentication, and the directory, address and password of raft, so remove
+        them from pgbaton_settings.
   loop_control:
     label: "{{ item.remedy }}"
 
-- name: Show the command that would begin the cluster
+- name: Show the command that would create the cluster
   ansible.builtin.debug:
     msg: "{{ pgbaton_nodes[0] }} would run: pgbatonctl {{ pgbaton_setup }}"
   when: ansible_check_mode
@@ -33,11 +33,11 @@
   changed_when: true
 
 # All later tasks depend on what the source has.
-- name: End the check
+- name: Stop here in check mode
   ansible.builtin.meta: end_play
   when: ansible_check_mode
 
-- name: Check the directory of the backups
+- name: Check the backup directory
   ansible.builtin.import_tasks: repository.yml
 
 - name: Install
@@ -56,7 +56,7 @@
          | selectattr('rc', 'defined') | selectattr('rc', 'ne', 0) | list }}
     pgbaton_goes_on: "{{ pgbaton_failures | selectattr('rc', 'eq', 75) | list | length > 0 }}"
   block:
-    - name: Make the code, unless a setup still runs with one
+    - name: Generate the join code, unless a setup is still running
       ansible.builtin.shell: |
         set -e
         umask 077
@@ -69,7 +69,7 @@
       changed_when: true
       no_log: true
 
-    - name: Give the code to the other machines
+    - name: Copy the join code to the other hosts
       ansible.builtin.command:
         cmd: sh -ec 'umask 077; mkdir -p /run/pgbaton-ansible; cat >/run/pgbaton-ansible/code'
         stdin: "{{ pgbaton_code.stdout }}"
@@ -86,7 +86,7 @@
         - name: Start invite-cluster
           ansible.builtin.script: job.sh start invite-cluster {{ pgbaton_cluster | quote }} {{ pgbaton_node_words }}
 
-        - name: Wait until it listens
+        - name: Wait until invite-cluster is listening
           ansible.builtin.script: job.sh wait-for-port
           register: pgbaton_invited
           until: pgbaton_invited.rc != 75 or pgbaton_invited.attempts | default(1) >= pgbaton_tries | int
@@ -99,7 +99,7 @@
       ansible.builtin.script: job.sh start {{ pgbaton_setup }}
       when: pgbaton_leads and not pgbaton_failures
 
-    - name: Wait until it is ready for the other nodes
+    - name: Wait until setup is ready for the other nodes
       ansible.builtin.script: job.sh wait-for-port
       when: pgbaton_leads and not pgbaton_failures
       register: pgbaton_ready
@@ -136,22 +136,22 @@
       failed_when: false
 
     # A slow recovery or restart is never cut short.
-    - name: Remove the code, and end a command that waits in vain
+    - name: Remove the join code, and stop commands that are still waiting
       ansible.builtin.script: job.sh stop
       delegate_to: "{{ item }}"
       loop: "{{ pgbaton_nodes[1:] if pgbaton_goes_on else pgbaton_guests + pgbaton_nodes[:1] }}"
       when: pgbaton_leads
 
-    - name: Say why the cluster has not begun
+    - name: Report why the cluster was not created
       vars:
         pgbaton_failure: "{{ pgbaton_failures[0] if pgbaton_leads else pgbaton_joined }}"
       ansible.builtin.fail:
         msg: >-
-          pgbatonctl {{ 'has not ended in time, and still runs' if pgbaton_goes_on else 'has failed' }}. The next run of the playbook
-          goes on from here. {{ (pgbaton_failure.stdout ~ pgbaton_newline ~ pgbaton_failure.stderr) | trim }}
+          pgbatonctl {{ 'did not finish in time, and is still running' if pgbaton_goes_on else 'has failed' }}. The next run of the playbook
+          continues from here. {{ (pgbaton_failure.stdout ~ pgbaton_newline ~ pgbaton_failure.stderr) | trim }}
       when: pgbaton_joined.rc | default(0) != 0 or pgbaton_leads and pgbaton_failures | rejectattr('cmd', 'defined') | list | length > 0
 
-    - name: Show what setup has taken along, and what it has left out
+    - name: Show what setup imported and what it skipped
       ansible.builtin.debug:
         msg: "{{ pgbaton_ended.stdout_lines }}"
       when: pgbaton_leads

@@ -29,7 +29,7 @@
   when: pgbaton_daemon.stdout == 'older'
   changed_when: true
 
-- name: Start the service, now and with the machine
+- name: Start and enable the service
   ansible.builtin.systemd:
     name: pgbaton
     enabled: true

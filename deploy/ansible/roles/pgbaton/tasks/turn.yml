@@ -1,4 +1,4 @@
 # All hosts get this file, because Ansible would otherwise order the turns by the inventory.
-- name: The turn of {{ pgbaton_turn }}
+- name: Configure {{ pgbaton_turn }}
   ansible.builtin.include_tasks: "{{ pgbaton_tasks }}"
   when: inventory_hostname == pgbaton_turn

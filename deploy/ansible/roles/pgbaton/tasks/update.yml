@@ -24,13 +24,13 @@
       check_mode: false
       changed_when: false
 
-    - name: Say what has to start anew
+    - name: Report what needs a restart
       ansible.builtin.debug:
         msg: >-
           {{ inventory_hostname }} needs: {{ pgbaton_needs | union(pgbaton_outdated.stdout_lines) | join(', ')
              | replace('postgres', 'restart of PostgreSQL') | replace('pgbaton', 'restart of the daemon') or 'nothing' }}
 
-    - name: Start it anew
+    - name: Restart or reboot as needed
       ansible.builtin.include_tasks: update_restart.yml
       when: pgbaton_needs | length > 0 and not ansible_check_mode
 
@@ -38,8 +38,8 @@
       ansible.builtin.import_tasks: wait.yml
 
   rescue:
-    - name: Leave the other nodes alone
+    - name: Stop the update
       ansible.builtin.fail:
         msg: >-
-          The update has stopped at {{ inventory_hostname }}, and the nodes after it were left alone. Mend what the error above
-          says, and run the playbook again.
+          The update has stopped at {{ inventory_hostname }}, and the nodes after it were left alone. Fix the error shown
+          above, and run the playbook again.

@@ -22,7 +22,7 @@
   check_mode: false
   changed_when: false
 
-- name: Refuse a host that is no member
+- name: Refuse a host that is not a member
   ansible.builtin.fail:
     msg: >-
       The cluster has no member {{ inventory_hostname }}, so nothing was changed. Name each host of the inventory as

@@ -28,7 +28,7 @@
   when: "'postgres' in pgbaton_needs and pgbaton_switched is not changed"
   changed_when: true
 
-- name: Restart the daemon, while PostgreSQL runs on
+- name: Restart the daemon, while PostgreSQL keeps running
   ansible.builtin.command: pgbatonctl restart-daemon
   when: "'pgbaton' in pgbaton_needs"
   changed_when: true

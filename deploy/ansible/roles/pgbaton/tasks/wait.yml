@@ -8,9 +8,9 @@
   changed_when: false
   failed_when: false # The next task says it in fewer words.
 
-- name: Say why it does not
+- name: Report why this node is not streaming
   ansible.builtin.fail:
     msg: >-
       {{ inventory_hostname }} does not stream after {{ pgbaton_wait_seconds }} s, so the nodes after it were left alone.
-      {{ pgbaton_own.get('Notes', []) | join('. ') or pgbaton_members.stderr or 'Its log says why: journalctl -u pgbaton. If it reaches no other node, a firewall may be in the way.' }}
+      {{ pgbaton_own.get('Notes', []) | join('. ') or pgbaton_members.stderr or 'See its log: journalctl -u pgbaton. If it reaches no other node, a firewall may be blocking it.' }}
   when: not ansible_check_mode and not pgbaton_is_at_work
