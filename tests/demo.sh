@@ -41,7 +41,7 @@ ttl=2
 has_tls=
 has_backups=
 start_seconds=120
-awaits_primary='the last primary is awaited'
+awaits_primary='waiting for the last primary'
 end_seconds=20
 
 # port USUAL PLACE: with --first-port, the one at this place of the range.
@@ -164,7 +164,7 @@ end_all() {
         signal TERM $(of haproxy $(pids_in "$demo"))
         signal TERM $(of pgbaton-guard $(pids_in "$demo"))
         if ! wait_gone "$end_seconds" "$demo"; then
-            echo 'demo: something does not end by itself; killing it' >&2
+            echo 'demo: some processes did not exit; killing them' >&2
             signal KILL $(pids_in "$demo")
             wait_gone 5 "$demo" || fail "cannot be killed: $(pids_in "$demo" | tr '\n' ' ')"
         fi
@@ -178,8 +178,8 @@ secret() { od -An -N16 -tx1 /dev/urandom | tr -d ' \n'; }
 
 find_postgres() {
     [ -n "$postgres_programs" ] || postgres_programs=$("$root/packages/layout.sh" servers | tail -n 1)
-    [ -n "$postgres_programs" ] || fail 'PostgreSQL is in none of the usual places; run "make demo",' \
-        'or name its programs with "make demo BIN_DIR=DIRECTORY"'
+    [ -n "$postgres_programs" ] || fail 'PostgreSQL was not found in the usual places; run "make demo",' \
+        'or specify its binaries with "make demo BIN_DIR=DIRECTORY"'
     for program in postgres initdb pg_waldump psql; do
         [ -x "$postgres_programs/$program" ] || fail "there is no $postgres_programs/$program"
     done
@@ -349,12 +349,12 @@ write_files() {
 # The directory itself is the lock; daemons must not inherit it.
 lock() {
     exec 9<"$demo"
-    flock -n 9 || fail "another demo.sh is at work on $demo"
+    flock -n 9 || fail "another demo.sh is using $demo"
 }
 
 check_path() {
     case $demo in
-    *[!-_./a-zA-Z0-9]* | [!/]* | *..* | */) fail "PGBATON_DEMO is no plain absolute path: \"$demo\"" ;;
+    *[!-_./a-zA-Z0-9]* | [!/]* | *..* | */) fail "PGBATON_DEMO is not a plain absolute path: \"$demo\"" ;;
     esac
     # A Unix socket's path has room for 107 bytes.
     [ "${#demo}" -le 64 ] || fail "PGBATON_DEMO is longer than 64 characters: \"$demo\""
@@ -468,7 +468,7 @@ describe() {
     elif [ "$leaders" -ne 1 ] || [ -z "$(primary)" ]; then
         echo 'no leader yet'
     else
-        echo "n$(primary) leads, $streaming of $wanted replicas stream"
+        echo "n$(primary) is the leader, $streaming of $wanted replicas streaming"
     fi
 }
 
@@ -489,11 +489,11 @@ wait_complete() {
         # One that has just been started is heard within seconds.
         [ "$state" != "$awaits_primary" ] || [ "$seconds" -lt 10 ] || return 1
         for node in $1; do
-            daemon_runs "$node" || { echo "demo: the daemon of n$node has ended" >&2; return 1; }
+            daemon_runs "$node" || { echo "demo: the daemon of n$node exited" >&2; return 1; }
         done
         sleep 0.2
     done
-    echo "  $(($(date +%s) - began)) s: all members run, and port $write_port takes writes"
+    echo "  $(($(date +%s) - began)) s: all members are running, and port $write_port accepts writes"
 }
 
 ctl() { clean_env "$(cat "$demo/build")/pgbatonctl" -c "$demo/n1.yml" "$@"; }
@@ -519,7 +519,7 @@ Try:
   $(cat "$demo/build")/pgbatonctl -c $demo/n1.yml switchover --force
   tests/demo.sh kill n${serving:-1}          # power off; then tests/demo.sh start-node n${serving:-1}
 
-Writes, through HAProxy, to whoever is primary:
+Writes, through HAProxy, to the current primary:
   $psql port=$write_port"
 Reads, from the replicas:
   $psql port=$read_port"
@@ -534,7 +534,7 @@ on_failed_start() {
     trap - EXIT
     set +e
     show_logs
-    echo "demo: ending what was begun; the logs stay in $demo until the next start or stop" >&2
+    echo "demo: stopping the demo's processes; the logs stay in $demo until the next start or stop" >&2
     end_all
     [ "$code" -ne 0 ] || code=1
     exit "$code"
@@ -571,7 +571,7 @@ read_options() {
             esac
             shift
             ;;
-        *) fail "start has no option \"$1\"; the head of $0 lists them" ;;
+        *) fail "start has no option \"$1\"; the options are listed at the top of $0" ;;
         esac
         shift
     done
@@ -589,7 +589,7 @@ start() {
     if is_ours; then
         lock
         if [ -e "$demo/ready" ] && [ -n "$(pids_in "$demo")" ]; then
-            echo "The demo runs already, in $demo:"
+            echo "The demo is already running, in $demo:"
             need_demo
             show_list
             say_what_next
@@ -633,7 +633,7 @@ stop() {
     lock
     end_all
     remove_demo
-    echo "The demo has ended; $demo is gone."
+    echo "The demo was stopped, and $demo was removed."
 }
 
 # node_number NAME: 2 for "n2" or "2".
@@ -647,7 +647,7 @@ node_number() {
 
 need_demo() {
     check_path
-    [ -e "$demo/ready" ] || fail "no demo runs in $demo; run \"make demo\""
+    [ -e "$demo/ready" ] || fail "no demo is running in $demo; run \"make demo\""
     build=$(cat "$demo/build")
     first_port=
     [ ! -e "$demo/first_port" ] || first_port=$(cat "$demo/first_port")
@@ -673,7 +673,7 @@ start_node() {
     started=$(node_number "$1")
     lock
     if daemon_runs "$started"; then
-        echo "The daemon of n$started runs already."
+        echo "The daemon of n$started is already running."
     else
         start_daemon "$started"
         tries=40
@@ -685,7 +685,7 @@ start_node() {
     fi
     exec 9<&- # So that another node can be started while this one is waited for.
     if [ "$(count_running)" -lt 2 ]; then
-        echo "n$started runs, alone. It needs the others, unless it was stopped last as the primary."
+        echo "n$started is running alone. It needs the others, unless it was stopped last as the primary."
         return 0
     fi
     wait_complete "$started" || { show_list; exit 1; }

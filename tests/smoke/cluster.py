@@ -59,7 +59,7 @@ def patiently(ask: Callable[[], str]) -> str:
 class Cluster:
     def __init__(self, scratch: Scratch, programs: pathlib.Path, bin_dir: Optional[pathlib.Path]):
         if bin_dir is None:
-            raise Failure("PostgreSQL is in none of the usual places. Name its programs: "
+            raise Failure("PostgreSQL was not found in the usual places. Specify it: "
                           "make smoke BIN_DIR=DIRECTORY")
         self.scratch, self.programs, self.bin_dir = scratch, programs, bin_dir
         self.folder = scratch.home / "demo"
@@ -179,7 +179,7 @@ class Cluster:
         self.ctl(self.primary(), "restore", "--to", moment, "--force")
         self.check_rows_of_primary()
         self.write_rows()
-        return f"a DELETE was taken back, and writes go on; {self.check_rows_of_all()}"
+        return f"a DELETE was undone, and writes continue; {self.check_rows_of_all()}"
 
     # --- The end ---
 

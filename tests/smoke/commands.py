@@ -122,7 +122,7 @@ class Runner:
             file.seek(0)
             output = file.read().decode(errors="replace").strip()
         if status is None:
-            raise Failure(f"`{shown}` has not ended within {seconds:.0f} s", output)
+            raise Failure(f"`{shown}` did not finish within {seconds:.0f} s", output)
         if status != 0:
-            raise Failure(f"`{shown}` has ended with status {status}", output)
+            raise Failure(f"`{shown}` exited with status {status}", output)
         return output

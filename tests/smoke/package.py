@@ -21,7 +21,7 @@ class Package:
 
     def take(self, file: pathlib.Path) -> str:
         if file.suffix not in (".deb", ".rpm") or not file.is_file():
-            raise Failure(f"PACKAGE is a file that ends with .deb or .rpm, and {file} is none")
+            raise Failure(f"PACKAGE must be an existing .deb or .rpm file, and {file} is not")
         self.file = self.scratch.path / file.name
         shutil.copyfile(file, self.file)
         return f"{file.name}, which was not built here"
@@ -29,8 +29,8 @@ class Package:
     def build(self) -> str:
         """It leaves half of the processors to whatever runs here."""
         if self.installer not in ("apt", "dnf"):
-            raise Failure("this machine is of the family of neither Debian nor Red Hat, so it has "
-                          "no package of ours. Try `make demo DEPS=skip BIN_DIR=DIRECTORY`")
+            raise Failure("this machine runs neither a Debian nor a RHEL derivative, so there is "
+                          "no package for it. Try `make demo DEPS=skip BIN_DIR=DIRECTORY`")
         script, made = (("debian/build.sh", "build/deb/pgbaton_*.deb") if self.installer == "apt"
                         else ("rpm/build.sh", "build/rpm/pgbaton-[0-9]*.rpm"))
         processors = sorted(os.sched_getaffinity(0))
@@ -42,7 +42,7 @@ class Package:
             # A package of which only lintian complains can still be tried.
             self.file = next(self.scratch.source.glob(made), None)
         if self.file is None:
-            raise Failure(f"{script} has made no {made}")
+            raise Failure(f"{script} did not create {made}")
         return self.file.name
 
     def ask_installer(self) -> str:

@@ -9,7 +9,7 @@ NOT_TRIED = (
     "the installation itself, with the scripts of the package",
     "the unit under systemd: its sandbox, its cgroup, and what SELinux allows a service",
     "`setup` and `join`, a second machine, and so the firewall",
-    "the floating address, the watchdog, PgBouncer, and a shared volume for the backups",
+    "the virtual IP, the watchdog, PgBouncer, and a shared volume for the backups",
 )
 
 

@@ -20,9 +20,9 @@ STRANGER = "nobody"
 
 def objection(parent: pathlib.Path) -> Optional[str]:
     if not re.fullmatch(rf"[-_./a-zA-Z0-9]{{1,{LONGEST_PARENT}}}", str(parent)):
-        return f"{parent} is no plain path of at most {LONGEST_PARENT} characters"
+        return f"{parent} is not a plain path of at most {LONGEST_PARENT} characters"
     if not parent.is_dir() or not os.access(parent, os.W_OK | os.X_OK):
-        return f"{parent} is no directory that this user may write to"
+        return f"{parent} is not a directory that this user can write to"
     if os.statvfs(parent).f_flag & os.ST_NOEXEC:
         return f"{parent} is mounted with noexec"
     free = shutil.disk_usage(parent).free
@@ -31,7 +31,7 @@ def objection(parent: pathlib.Path) -> Optional[str]:
     if os.geteuid() == 0:
         for each in (parent, *parent.parents):
             if not each.stat().st_mode & 0o001:
-                return f"{each} is closed to the user {STRANGER}, who runs the cluster"
+                return f"{each} is not accessible to the user {STRANGER}, who runs the cluster"
     return None
 
 
@@ -41,7 +41,7 @@ def choose_parent(named: Optional[pathlib.Path]) -> pathlib.Path:
         if (found := objection(parent)) is None:
             return parent
         objections.append(found)
-    raise Failure(f"{'; '.join(objections)}. Name another place: make smoke SCRATCH=DIRECTORY")
+    raise Failure(f"{'; '.join(objections)}. Use another location: make smoke SCRATCH=DIRECTORY")
 
 
 class Scratch:

@@ -131,7 +131,8 @@ def revision(system):
 
 def try_the_demo(system, sudo):
     """The commands of the README. Only the first one is given with `sudo`."""
-    assert "all members run, and port 5000 takes writes" in system.type(f"{sudo} make demo")
+    started = system.type(f"{sudo} make demo")
+    assert "all members are running, and port 5000 accepts writes" in started
     assert system.servers() == SERVERS
     ctl = f"{sudo} build/release/pgbatonctl -c {DEMO}/n1.yml"
     assert f"+{revision(system)} on all nodes" in system.type(f"{ctl} check || true")
@@ -139,7 +140,7 @@ def try_the_demo(system, sudo):
     primary = re.search(r"(n\d) .*Leader", system.type("tests/demo.sh status"))[1]
     system.type(f"tests/demo.sh kill {primary}")
     assert system.run("cat /proc/[0-9]*/comm || true").split().count("pgbaton") == 2
-    assert "all members run" in system.type(f"tests/demo.sh start-node {primary}")
+    assert "all members are running" in system.type(f"tests/demo.sh start-node {primary}")
     system.type("make demo-stop")
     assert system.servers() == set()
     system.run(f"test ! -e {DEMO}")

@@ -34,7 +34,7 @@ def test_a_node_starts_again_in_another_synchronous_mode(mode):
         rows = [row.split("\t") for row in run(*ctl, "list", "-f", "tsv").splitlines()[1:]]
         replica = next(row[1] for row in rows if "Leader" not in row)
         run(SCRIPT, "kill", replica)
-        assert "all members run" in run(SCRIPT, "start-node", replica)
+        assert "all members are running" in run(SCRIPT, "start-node", replica)
     finally:
         try:
             run(SCRIPT, "stop")

@@ -149,7 +149,8 @@ def test_a_restore_that_only_claims_success_fails_by_its_rows(tmp_path, parent):
 def test_a_place_that_the_cluster_cannot_reach_is_refused_with_the_way_on(tmp_path, parent):
     parent.chmod(0o700)
     report, others = finish(begin(tmp_path / "pgbaton.deb", parent))
-    assert others["scratch"] == "FAILED" and "is closed" in report and "SCRATCH=" in report
+    assert others["scratch"] == "FAILED"
+    assert "is not accessible" in report and "SCRATCH=" in report
 
 
 @pytest.mark.parametrize("options, error", [
