@@ -13,7 +13,7 @@ own=$(dpkg --print-architecture)
 architecture=${DEB_ARCH:-$own}
 foreign=
 if [ "$architecture" != "$own" ] && [ "$architecture" != arm64 ]; then
-    echo "DEB_ARCH is arm64 or $own, not \"$architecture\"; build that package on a machine of its kind" >&2
+    echo "DEB_ARCH must be arm64 or $own, not \"$architecture\"; build that package on a machine of that architecture" >&2
     exit 1
 fi
 
