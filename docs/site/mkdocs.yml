@@ -59,7 +59,7 @@ nav:
           - docs/logical-slots.md
           - docs/sites.md
           - docs/standby-cluster.md
-      - Watch:
+      - Monitor:
           - docs/monitoring.md
           - docs/notifications.md
           - docs/why.md
