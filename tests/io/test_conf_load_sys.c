@@ -581,7 +581,7 @@ static void test_a_bad_file_of_a_password_is_named(void **state)
     assert_int_equal(load_with_secret(world, "ctl: {auth_file: .}", ""), STATUS_INVALID);
     settings_assert_error(world->settings, "\".\" is not a regular file");
     assert_int_equal(load_with_secret(world, "ctl: {auth_file: [a]}", ""), STATUS_INVALID);
-    settings_assert_error(world->settings, "a list is not allowed");
+    settings_assert_error(world->settings, "a list is not valid");
 
     /* The command line can do without this one, and the daemon cannot. */
     assert_int_equal(load_with_secret(world, "raft: {password_file: %s}", ""), STATUS_OK);
