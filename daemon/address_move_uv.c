@@ -195,7 +195,7 @@ enum status move_open(struct daemon *daemon, struct err *err)
             "raft.self_addr is \"%s\", but the cluster knows this node as \"%s\", and "
             "raft.partner_addrs lists none of the cluster's members. If all nodes have "
             "moved, " KEEP_OLD_ADDRESS ". If only this one has, list the current members in "
-                                       "raft.partner_addrs, such as \"%s\"",
+            "raft.partner_addrs, such as \"%s\"",
             daemon->self_address, old->address, members[old == &members[0] ? 1 : 0].address);
     }
     begin_asking(daemon, old, file_exists(path));
@@ -244,9 +244,9 @@ static void ask_to_remove(struct daemon *daemon, const struct move_message *ques
     if (removal->node != question->old_id) {
         *removal = (struct move_removal){.node = question->old_id};
         log_warning(
-            "member \"%s\" is unreachable and has reappeared at another address, so it is removed "
-            "and joins again; if the machine at the new address is only a clone of that member, "
-            "disconnect the clone from the network",
+            "member \"%s\" is unreachable at its old address and has reappeared at a new one, so "
+            "it is removed and joins again; if the machine at the new address is only a clone of "
+            "that member, disconnect the clone from the network",
             question->text);
     }
     removal->ask_id = clock_random_u64() | 1;

@@ -362,12 +362,11 @@ ROW(POOLER_IN_SESSION_MODE, CHECK_HERE, WARNING, 0,
     "if your clients do not rely on session state, set pool_mode = transaction; otherwise set "
     "pgbouncer.pause_timeout to 0")
 ROW(POOLER_KEEPALIVES_SLOW, CHECK_HERE, WARNING, 0,
-    "at {*host}: without short TCP keepalives, connections to a lost primary keep its pool full "
-    "for minutes",
+    "at {*host}: without short TCP keepalives, connections to a lost primary keep PgBouncer's pool full for minutes",
     "in pgbouncer.ini set tcp_keepalive = 1, tcp_keepidle = 1, tcp_keepintvl = 1 and "
     "tcp_keepcnt = 2")
 ROW(POOLER_RETRIES_LONG, CHECK_HERE, WARNING, 0,
-    "at {*host}: queries that were sent to a lost primary keep its pool full for minutes",
+    "at {*host}: queries that were sent to a lost primary keep PgBouncer's pool full for minutes",
     "{first}put net.ipv4.tcp_retries2 = 5 into /etc/sysctl.d/60-" PRODUCT_NAME ".conf, and run "
     "`sysctl --system`")
 ROW(POOLER_USER_TIMEOUT, CHECK_HERE, NOTE, 0,

@@ -205,7 +205,8 @@ static void end_call(
         if (!target->is_told) {
             archive_say(
                 turn, ARCHIVE_LOG_INFO,
-                "archiving has stalled, so the daemon sends WAL to repo%u separately, from %s on",
+                "archiving has stalled, but repo%u still works, so the daemon sends WAL to it "
+                "separately, from %s on",
                 number, task->name);
         }
         if (task->file.lsn != 0) {

@@ -82,7 +82,7 @@ enum status settle_check_free(struct ctl *ctl, const struct node *root, struct e
     if (file_exists(journal)) {
         return ERR(
             err, REFUSED,
-            "an upgrade on this machine did not finish, according to \"%s\"; run that command "
+            "an upgrade on this machine did not finish, according to \"%s\"; run `upgrade` "
             "again to continue, or add --back to revert",
             journal);
     }

@@ -109,7 +109,7 @@ static enum status read_order(void *owner, char *text, struct err *err)
             STATUS_OK ||
         !text_equal(member_field(order, "kind"), KIND) ||
         member_first(order, "addresses") == NULL) {
-        return ERR(err, REFUSED, "a command other than `" KIND "` is waiting on that machine");
+        return ERR(err, REFUSED, "that machine is running a different command, not `" KIND "`");
     }
     step = operation_index(&rotation->operation, member_field(order, "step"));
     if (rotation->operation.kind->steps(rotation)[step].name == NULL) {

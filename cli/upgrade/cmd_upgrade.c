@@ -63,8 +63,8 @@ static int begin(struct job *job, const char *name, bool only_check)
     if (upgrade_node_check(&job->node, false) != CTL_OK) {
         return CTL_FAILED;
     }
-    (void)printf(
-        "This node can follow the upgrade. The databases can be checked only on the primary\n");
+    (void)printf("This replica is ready for the upgrade. The databases can be checked only on the "
+                 "primary\n");
     return CTL_OK;
 }
 

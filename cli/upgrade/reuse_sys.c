@@ -342,8 +342,8 @@ static enum status compare(struct query *query, const struct upgrade *upgrade, s
                    controldata_is_identifier(query_value(query, 0, 0), upgraded.system_identifier)
                ? status
                : ERR(err, REFUSED,
-                     "the primary's system identifier differs from that of the data that "
-                     "pg_upgrade created" MUST_COPY);
+                     "the primary is not running the data that pg_upgrade created: the system "
+                     "identifiers differ" MUST_COPY);
 }
 
 /*

@@ -84,8 +84,8 @@ bool files_use_reserve(const struct files *files)
         return false;
     }
     log_warning(
-        "the volume of \"%s\" has no free blocks or inodes, so the daemon is using its reserve: "
-        "free some disk space",
+        "the volume of \"%s\" has no free blocks or inodes, so the daemon is using the space that "
+        "it had reserved: free some disk space",
         files->data_dir);
     return true;
 }

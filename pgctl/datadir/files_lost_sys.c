@@ -104,7 +104,10 @@ static enum status make_room(const char *root, uint64_t segments_max, struct err
         segments = status == STATUS_OK ? count_segments(dir) : 0;
         kept += segments;
         if (segments > 0 && kept > segments_max) {
-            log_warning("removing the WAL in \"%s\" to stay within lost_wal_keep_size", dir);
+            log_warning(
+                "removing the saved WAL of older lost transactions in \"%s\" to stay within "
+                "lost_wal_keep_size",
+                dir);
             status = files_each(dir, remove_segment, NULL, err);
         }
     }

@@ -74,7 +74,7 @@ def test_a_pool_that_waits_for_a_lost_primary_is_freed(lab, aside):
     for name, words in ((asking, "idle clients of that database"), (other, "kill_on_failover")):
         said = " ".join(lab.ctl("check", on=name, check=False).stdout.split())
         assert ("disconnects only the sessions that are waiting" if gentle else words) in said
-        assert ("keep its pool full" in said) == (name == other and not gentle)
+        assert ("keep PgBouncer's pool full" in said) == (name == other and not gentle)
     idle = {name: lab.connect(through(lab, name)) for name in (asking, other)}
     bystander = lab.connect(through(lab, asking, "template1"))
     stuck = {name: fill_pool(lab, name, aside) for name in (asking, other)}

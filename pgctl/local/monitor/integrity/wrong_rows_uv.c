@@ -134,7 +134,8 @@ static void after_find_newest(struct local *local, struct job *job)
     }
     if (!local->busy && !local->closing && record->data_dir_id == job->record.data_dir_id &&
         record->doubt_id == job->record.doubt_id && args->oid < record->doubt_oid) {
-        log_info("every database that may have had incorrect rows was dropped");
+        log_info("the databases that may have had incorrect rows no longer exist, so that warning "
+                 "is cleared");
         record_end_doubt(local);
     }
 }
