@@ -76,7 +76,7 @@ static void test_work_that_exits_met_something_damaged(void **state)
 
     (void)state;
     assert_int_equal(disk_try_apart(end_with, &code, &err), STATUS_CORRUPT);
-    assert_non_null(strstr(err.text, "code 3"));
+    assert_non_null(strstr(err.text, "status 3"));
 }
 
 /* Exits with what is missing. */

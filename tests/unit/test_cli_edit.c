@@ -267,15 +267,15 @@ static void test_a_value_that_is_not_used_is_told(void **state)
         const char *wanted;
         const char *told; /* NULL: nothing. */
     } cases[] = {
-        {"{\"ttl\": 0}",                                                   "ttl: 0 is too low"    },
-        {"{\"postgresql\": {\"parameters\": {\"max_connections\": 20}}}",  "the default is used"  },
-        {"{\"postgresql\": {\"parameters\": {\"max_connections\": 200}}}", NULL                   },
-        {"{\"ttl\": 30, \"loop_wait\": null}",                             NULL                   },
-        {"{\"ttl\": \"ten\"}",                                             NULL                   },
-        {"{\"accept_findings\": [\"client_fail:shop\"]}",                  "names \"client_fail\""},
-        {"{\"accept_findings\": [\"clients_fail:shop\"]}",                 NULL                   },
-        {"{\"owner\": \"shop\"}",                                          "Warning: owner"       },
-        {"{\"synchronous_node_count\": 0}",                                NULL                   },
+        {"{\"ttl\": 0}",                                                   "ttl: 0 is too low"       },
+        {"{\"postgresql\": {\"parameters\": {\"max_connections\": 20}}}",  "the default is used"     },
+        {"{\"postgresql\": {\"parameters\": {\"max_connections\": 200}}}", NULL                      },
+        {"{\"ttl\": 30, \"loop_wait\": null}",                             NULL                      },
+        {"{\"ttl\": \"ten\"}",                                             NULL                      },
+        {"{\"accept_findings\": [\"client_fail:shop\"]}",                  "contains \"client_fail\""},
+        {"{\"accept_findings\": [\"clients_fail:shop\"]}",                 NULL                      },
+        {"{\"owner\": \"shop\"}",                                          "Warning: owner"          },
+        {"{\"synchronous_node_count\": 0}",                                NULL                      },
     };
     struct fixture *fixture = *state;
 

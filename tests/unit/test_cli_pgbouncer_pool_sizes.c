@@ -27,7 +27,7 @@ static void test_a_busy_database_may_take_a_reserve(void **state)
     assert_int_equal(sizes.pool, 2);
     assert_int_equal(sizes.reserve, 6);
     assert_int_equal(sizes.role_limit, 66);
-    assert_non_null(strstr(tell(&eight), "ask for 192 connections"));
+    assert_non_null(strstr(tell(&eight), "would need 192 connections"));
 }
 
 static void test_the_pools_and_reserves_of_one_node_fit_into_four_fifths(void **state)

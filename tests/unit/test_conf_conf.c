@@ -161,7 +161,7 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
         {"scope: s\nname: $(hostname)\n" API RAFT POSTGRESQL,                                            "is not a valid name"                                          },
         {"scope: s\nname: <node>\n" API RAFT POSTGRESQL,                                                 "is not a valid name"                                          },
         {"scope: s\nname: __patroni_strict_sync_replica_placeholder__\n" API RAFT POSTGRESQL,
-         "is not a valid name"                                                                                                                                          },
+         "is a reserved name"                                                                                                                                           },
         {NAMES RAFT POSTGRESQL "restapi: {listen: '0.0.0.0:8008', connect_address: '0.0.0.0:8008'}",
          "restapi.connect_address: \"0.0.0.0\" is not an address that can be connected to"                                                                              },
         {NAMES RAFT POSTGRESQL
@@ -295,7 +295,7 @@ static void test_what_is_unknown_is_warned_of_and_told_where_it_belongs(void **s
         const char *warning;
     } cases[] = {
         {"etcd: {hosts: 'h:2379'}",
-         "s.yaml:6: etcd: is ignored, because pgbaton uses no external configuration store"                            },
+         "s.yaml:6: etcd: is ignored, because pgbaton uses no external store"                                          },
         {"consul: {host: h}",                               "remove this section"                                      },
         {"citus: {group: 0}",                               "Citus is not supported"                                   },
         {"ttl: 30",                                         "ttl: is ignored here, because it is cluster-wide"         },

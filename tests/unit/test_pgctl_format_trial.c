@@ -113,25 +113,25 @@ static void test_why_a_server_cannot_listen_is_told_with_what_helps(void **state
         {STARTS "LOG:  could not bind IPv4 address \"0.0.0.0\": Address already in use\n"
                 "HINT:  Is another postmaster already running on port 5432? If not, wait.\n"
                 "WARNING:  could not create listen socket for \"*\"\n"
-                "FATAL:  could not create any TCP/IP sockets\n", "could not bind IPv4 address \"0.0.0.0\": Address already in use; stop the program that "
-         "uses port 5432, or change postgresql.listen"},
+                "FATAL:  could not create any TCP/IP sockets\n",                             "could not bind IPv4 address \"0.0.0.0\": Address already in use; stop the program that "
+         "uses port 5432, or change postgresql.listen"        },
         {"LOG:  could not bind IPv4 address \"10.0.0.9\": Cannot assign requested address\n"
          "FATAL:  could not create any TCP/IP sockets\n",                                    "could not bind IPv4 address \"10.0.0.9\": Cannot assign requested address; change "
-         "postgresql.listen"},
+         "postgresql.listen"                                         },
         {"FATAL:  lock file \"/run/.s.PGSQL.5432.lock\" already exists\n"
          "HINT:  Is another postmaster (PID 7) using socket file \"/run/.s.PGSQL.5432\"?\n", "lock file \"/run/.s.PGSQL.5432.lock\" already exists; stop that server, or change "
          "unix_socket_directories"},
-        {"FATAL:  could not access file \"nope\": No such file or directory\n",                       ""},
+        {"FATAL:  could not access file \"nope\": No such file or directory\n",                       ""                               },
         {"FATAL:  could not write lock file \"/s.lock\": No space left on device\n",
-         "lock file \"/s.lock\": No space left on device; free some disk space"},
+         "lock file \"/s.lock\": No space left on device; free some disk space"                                                        },
         {"FATAL:  could not create lock file \"/run/pg/s.lock\": No such file or directory\n",
          "lock file \"/run/pg/s.lock\": No such file or directory; create this directory, owned by "
-         "PostgreSQL's user"},
+         "PostgreSQL's user"                                                                                                           },
         {"FATAL:  could not create lock file \"/run/pg/s.lock\": Permission denied\n",
          "lock file \"/run/pg/s.lock\": Permission denied; make PostgreSQL's user the owner of "
-         "this directory"},
+         "this directory"                                                                                                              },
  /* One of two addresses is enough. */
-        {"LOG:  could not bind IPv6 address \"::1\": Cannot assign requested address\n" PASSED,       ""},
+        {"LOG:  could not bind IPv6 address \"::1\": Cannot assign requested address\n" PASSED,       ""                               },
     };
 
     (void)state;

@@ -194,7 +194,7 @@ static void test_what_is_missing_or_wrong_is_named(void **state)
         {"Bytes per WAL segment:                16777216",
          "Bytes per WAL segment:                4294967296",                          "Bytes per WAL segment"     },
         {"16777216",                                       "1",                       "invalid WAL sizes"         },
-        {"Data page checksum version",                     "Pruefsumme",              "checksums"                 },
+        {"Data page checksum version",                     "Pruefsumme",              "checksum setting"          },
     };
 
     (void)state;
