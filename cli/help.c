@@ -220,8 +220,8 @@ static const struct help {
      "Replaces the data of a replica with a fresh copy. Use it when `list` reports that the "
      "replica cannot follow the primary, or when its files are damaged.",
      {"reinit ha n3 --wait"},
-     "It deletes the replica's data directory before copying. Until the copy is complete, the "
-     "replica cannot serve reads or take over."},
+     "It replaces the replica's data. Without disk space for both copies, it deletes the old data "
+     "first. Until the copy is complete, the replica cannot serve reads or take over."},
     {"ok-to-stop",
      "Checks whether it is safe to stop this node, or MEMBER, now. It is safe if the other nodes "
      "keep a majority and a primary, commits can continue, the node is not needed for a second "
