@@ -35,8 +35,8 @@ const char *login_advise(
         text_print(
             advice, LOGIN_ADVICE_SIZE,
             "run `" CTL_NAME " secrets repair` as root on the primary, which resets the password "
-                             "to postgresql.authentication.%s.password; if that setting is wrong "
-                             "here, fix it and reload",
+            "to postgresql.authentication.%s.password; if that setting is wrong "
+            "here, fix it and reload",
             section);
     } else {
         text_print(advice, LOGIN_ADVICE_SIZE, "see postgresql.authentication.%s", section);

@@ -521,11 +521,11 @@ const char *conf_why_misplaced(const struct node *node)
         const char *why;
     } homes[] = {
         {CONF_TABLE_LOCAL,
-         "has no effect here; move it to the top level of the settings file, without indentation"},
-        {CONF_TABLE_DYNAMIC, "is ignored here, because it is cluster-wide; set it in bootstrap.dcs "
-         "for a new cluster, or change it with edit-config"                                                                     },
-        {CONF_TABLE_POSTGRESQL_LOCAL,                  "has no effect here; move it to the postgresql section"},
-        {CONF_TABLE_POSTGRESQL_BOTH,                  "has no effect here; move it to the postgresql section"                                                                      },
+         "has no effect here; move it to the top level of the settings file, without indentation"          },
+        {CONF_TABLE_DYNAMIC,          "is ignored here, because it is cluster-wide; set it in bootstrap.dcs "
+                             "for a new cluster, or change it with edit-config"},
+        {CONF_TABLE_POSTGRESQL_LOCAL, "has no effect here; move it to the postgresql section"              },
+        {CONF_TABLE_POSTGRESQL_BOTH,  "has no effect here; move it to the postgresql section"              },
     };
     char path[TREE_PATH_MAX];
 

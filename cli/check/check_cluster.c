@@ -236,7 +236,7 @@ static void check_ttl(
         if ((double)silence_ms / 1000 > limit) {
             text_add(
                 &seen, "; `" CTL_NAME " why --all` shows whether that gap caused a failover; if it "
-                                      "caused an unnecessary one, raise ttl");
+                       "caused an unnecessary one, raise ttl");
         }
     }
     check_ok(

@@ -237,7 +237,7 @@ static int route_to_address(const struct node *cluster, struct route *route)
         return ctl_error(
             "the primary \"%s\" has no virtual IP. Set `vip` on each node; if it is already set, "
             "`" CTL_NAME " check` shows why the VIP is missing. Without a VIP, use --via "
-                         "pgbouncer, --all, or the address of your HAProxy",
+            "pgbouncer, --all, or the address of your HAProxy",
             member_field(leader, "name"));
     }
     return CTL_OK;

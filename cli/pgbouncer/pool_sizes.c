@@ -107,8 +107,7 @@ void pool_sizes_tell(const struct pool_demand *demand, const char *own_ini, stru
             out,
             ", and up to %" PRIu64 " to a database whose clients are waiting.\n"
             "All %" PRIu64 " databases can be busy through one node. If they were busy through all "
-                           "nodes at once, they would need %" PRIu64
-            " connections, and PostgreSQL allows %" PRIu64
+            "nodes at once, they would need %" PRIu64 " connections, and PostgreSQL allows %" PRIu64
             ". If you spread clients over the nodes, set reserve_pool_size = 0 in %s, and run this "
             "command again",
             most, demand->databases, most * demand->databases * demand->nodes,

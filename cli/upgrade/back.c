@@ -119,7 +119,7 @@ int back_run(struct job *job, bool has_prepared)
         return ctl_error(
             "this node has no data from an older version. If it joined after the upgrade, run "
             "`" CTL_NAME " member remove %s`, run --back on the other nodes, and add this node "
-                         "again with empty directories",
+            "again with empty directories",
             job->node.self.file.conf.name);
     }
     job->is_back_already = !has_left && (job->meeting.from != NULL ||

@@ -249,7 +249,7 @@ static void name_owners(const struct backups_uids *uids, struct err *err)
             cause, sizeof cause,
             ". Its directories are owned by uid %u, which NFS shows for an owner that it cannot "
             "map, and " LAYOUT_USER " has uid %u here. Use the same uid for that user on all "
-                                    "nodes, and check the export and idmapd.conf",
+            "nodes, and check the export and idmapd.conf",
             (unsigned)uids->folder, (unsigned)uids->own);
     } else {
         text_print(
