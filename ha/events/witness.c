@@ -124,6 +124,10 @@ static void see_candidates(struct event_change *open, const struct ha *ha)
     (void)choose_primary(&input);
     choice->rank = ha->raft.leader ? 2 : 1;
     choice->count = 0;
+    /* A restart chooses nobody, so it does not wait until the ends of all WAL are known. */
+    if (moment == CHOOSE_STOPPED && open->outage.cause == EVENT_CAUSE_RESTART) {
+        return;
+    }
     for (uint32_t i = 0; i < input.count; i++) {
         const struct choose_candidate *one = &input.candidates[i];
         struct event_candidate *entry = &choice->candidates[choice->count];

@@ -34,6 +34,7 @@ def test_a_restart_of_the_primary_announces_no_loss(lab):
     lab.ctl("restart", "demo", primary, "--force")
     wait_for_output(lab, "why", f"Lost: +nothing: {primary} continued with its own files")
     assert not any(announced(lab, name) for name in lab.nodes)
+    assert why(lab)["candidates"] == []  # Their positions in the middle of a restart mean nothing.
 
 
 def test_a_full_disk_is_named(lab):
