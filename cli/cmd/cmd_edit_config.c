@@ -264,8 +264,11 @@ static int64_t ttl_of(const struct node *config)
     const char *text = node_text(tree_child(config, "ttl"));
     int64_t ttl_ms = 0;
 
-    if (text == NULL || !value_seconds(text, &ttl_ms)) {
+    if (text == NULL) {
         return 2000; /* The default. */
+    }
+    if (!value_seconds(text, &ttl_ms)) {
+        return 0; /* The daemon will reject it. */
     }
     return ttl_ms < CONF_TTL_MAX_MS ? ttl_ms : CONF_TTL_MAX_MS;
 }

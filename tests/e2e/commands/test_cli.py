@@ -1067,6 +1067,13 @@ def test_the_steps_of_a_raised_ttl_are_told_and_its_correction_waits_only_for_on
         cluster.ctl("edit-config", "-s", "ttl=2", "--force"))
 
 
+def test_a_ttl_that_is_no_number_gets_no_forecast(cluster):
+    cluster.answer_all("GET /config", 200, {"ttl": 10})
+    cluster.answer_all("PATCH /config", 400, "ttl: not a number")
+    result = cluster.ctl("edit-config", "-s", "ttl=five", "--force")
+    assert "was rejected" in result.stderr and "takes effect" not in result.stdout
+
+
 def test_edit_config_shows_and_sends_the_difference(cluster):
     give_config(cluster)
     result = cluster.ctl("edit-config", "-s", "ttl=20", "-p", "work_mem=null",
