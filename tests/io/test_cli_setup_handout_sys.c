@@ -219,7 +219,7 @@ static void test_the_code_expires(void **state)
     (void)state;
     meeting_add(&meeting, "n2", "127.0.0.1", "text");
     assert_int_equal(meeting_open(&meeting, &call, &err), STATUS_TIMEOUT);
-    assert_non_null(strstr(err.text, "n2 did not join before the code expired"));
+    assert_non_null(strstr(err.text, "n2 has not connected, and the code has expired"));
     assert_int_equal(
         handout_fetch(meeting.address, HANDOUT_PORT, meeting.code, NULL, NULL, &err), STATUS_IO);
 }
