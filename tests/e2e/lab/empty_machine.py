@@ -31,11 +31,13 @@ case "$*" in
 "enable --now"*pgbaton)
     rm -f /run/pgbaton.status
     (setsid sh -c '
+        first=$(cat /run/pgbaton.pid) # If it still runs, the second daemon is meant to fail.
         setsid {AS_THE_SERVICE} pgbaton /{SETTINGS} >>/var/log/pgbaton 2>&1 &
         echo $! >/run/pgbaton.pid
         exec >&-
         wait $!
-        echo $? >/run/pgbaton.status' </dev/null 2>/dev/null &) | cat
+        status=$?
+        kill -0 "$first" || echo $status >/run/pgbaton.status' </dev/null 2>/dev/null &) | cat
     ;;
 "stop pgbaton" | "disable --now pgbaton")
     rm -f /run/pgbaton.status
