@@ -109,7 +109,9 @@ def with_folders_of(machine, uid, top_mode):
 
 
 def names_both(said, uid):
-    return f"owned by uid {uid}," in said and f"uid {pwd.getpwnam('postgres').pw_uid} here" in said
+    own = pwd.getpwnam("postgres").pw_uid
+    return any(f"{has} uid {uid}," in said for has in ("owned by", "belong to")) and (
+        f"uid {own} here" in said)
 
 
 @pytest.mark.parametrize("uid, top_mode, refusal, remedy", [

@@ -192,7 +192,7 @@ def test_a_reject_that_hides_a_line_is_told_before_the_question_and_is_a_warning
     hiding = [*old[:place], GROUP_LINE, *old[place:]]
     (site.first.root / "run/patch").write_text(json.dumps({"postgresql": {"pg_hba": hiding}}))
     said = site.first.run("pgbatonctl", "edit-config", "--apply", "/run/patch", stdin="n\n")[1]
-    warning = f'Warning: PgBouncer will reject clients that "{OPEN_LINE}" admits'
+    warning = f'Warning: PgBouncer will reject clients that "{OPEN_LINE}" allows'
     assert said.index(warning) < said.index("Apply these changes?") and site.lines() == old
     assert warning in site.set_lines(hiding)
     found = wait_for(lambda: site.findings("n1").get("pooler_rule_hides"), "finding")

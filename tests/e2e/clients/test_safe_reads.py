@@ -49,7 +49,9 @@ def test_a_replica_with_a_damaged_page_takes_no_reads_and_takes_over_last(lab):
     with pytest.raises(psycopg2.errors.DataCorrupted):
         lab.sql(damaged, "SELECT count(*) FROM pages")
     expect(lab, damaged, 503)
-    assert "damaged pages" in lab.members_seen_by(damaged)[damaged]["problem"]
+    lab.wait_for(
+        lambda: "damaged pages" in lab.members_seen_by(damaged)[damaged].get("problem", ""),
+        "the reason")
 
     lab.ctl("switchover", "--force")
     assert lab.wait_for_another_primary(primary) == sound

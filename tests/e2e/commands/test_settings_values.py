@@ -28,7 +28,7 @@ def run(file, *words, typed=""):
     ("vip_hold_logins=maybe", "", 'vip_hold_logins: "maybe" is not valid'),
     ("tags.rack=7 vip_switchover=maybe", "", 'vip_switchover: "maybe" is not valid'),
     ("--apply -", "tls: {names: [{a: b}]}", "tls.names[0]: a map is not valid"),
-    ("--apply -", "site: [dc1]", "site: a list is not valid")])
+    ("--apply -", "site: [dc1]", "site: a list is not allowed")])
 def test_a_wrong_value_of_a_newer_key_changes_nothing(tmp_path, words, typed, error, check):
     file = make_file(tmp_path)
     before = file.read_text()

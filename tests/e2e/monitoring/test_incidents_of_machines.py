@@ -120,7 +120,7 @@ def test_why_names_a_backend_that_the_kernel_has_killed_for_lack_of_memory(lab):
                                      " AS greedy_report FROM orders LIMIT 1")
     change, lines = wait_for_crash(lab, epoch)
     assert (change["cause"], change["crash"]) == ("died", "oom_kill")
-    assert f"process {pid} was killed by signal 9; the kernel's count of OOM kills rose" in (
+    assert f"{pid} was killed by signal 9; the kernel's count of OOM kills increased" in (
         lines["Crash"])
     assert "greedy_report" in pathlib.Path(re.search(r" in (/\S+)$", lines["Crash"])[1]).read_text()
     said = lab.ctl("why", str(change["epoch"])).stdout

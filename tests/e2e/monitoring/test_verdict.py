@@ -120,7 +120,7 @@ def test_a_replica_without_the_vip_or_the_right_to_set_it(lab):
     node = lab.nodes[flawed]
     assert [each.get("vip") for each in cluster(lab)["members"] if "vip" in each] == [VIP]
     restart(lab, flawed, {"vip": None})
-    expect(lab, flawed, f"it has no vip, and {primary} has vip {VIP}", "warning")
+    expect(lab, flawed, f"it has no vip, but {primary} has vip {VIP}", "warning")
 
     command, node.command = node.command, ("setpriv", "--bounding-set=-net_admin", *node.command)
     restart(lab, flawed, {"vip": [f"{VIP}/24"]})

@@ -87,7 +87,7 @@ def test_setup_names_the_option_if_it_has_chosen_among_several_versions(machines
         move_programs(machine, f"/usr/pgsql-{MAJOR}/bin")
         pretend_version(machine, "/usr/bin", 13)
     status, said = machines["n1"].run("pgbatonctl", "setup", ALONE)
-    assert status == 0 and f"PostgreSQL {MAJOR}, from /usr/pgsql-{MAJOR}/bin." in said, said
+    assert status == 0 and f"PostgreSQL {MAJOR} from /usr/pgsql-{MAJOR}/bin." in said, said
     assert "This machine also has 13." in said and "--postgresql VERSION" in said
 
     status, said = machines["n2"].run(

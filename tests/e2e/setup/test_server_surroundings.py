@@ -174,7 +174,7 @@ class TestAConvertedServer:
         assert "is damaged" in refuse(n1, f"chmod 600 {file}; cp {file} /run; : >{file}; {undo}")
         said = succeed(n1, f"cat /run/state >{file}; {undo}")
         assert "later" in sql(n1, SLOTS)
-        assert f"changed {ETC}/postgresql.conf" in said and sql(n1, "SHOW work_mem") == "6MB"
+        assert f"{ETC}/postgresql.conf was edited" in said and sql(n1, "SHOW work_mem") == "6MB"
         assert succeed(n1, f"! grep -r pgbaton {ETC}; {OWNERS}") == n1.owners
         assert shipped.VIP not in succeed(n1, "ip address")
 

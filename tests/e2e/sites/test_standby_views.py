@@ -174,7 +174,7 @@ def test_the_loss_of_the_other_cluster_and_the_promotion_are_told(sites):
     assert metrics(sites, leader)["pgbaton_verdict"] == 1  # Clients can still read.
     assert sites.status(replica, "/replica") == sites.status(leader, "/read-only") == 200
     asked = sites.ctl("switchover", typed="\n\n\nn\n", check=False).stdout
-    assert f"{replica} takes over only if it reaches the other cluster" in asked
+    assert f"{replica} takes over only if it can reach the other cluster" in asked
     with page(sites) as browser:
         browser.see("h1", f"{leader} is the standby leader, but it is not receiving WAL")
 

@@ -72,7 +72,7 @@ def test_a_replica_finds_out_beforehand_that_it_lacks_an_extension(lab, programs
     lab.wait_until_replicated(replayed=True)
     status, output = upgrade(lab, lab.replicas()[0], programs, "--check")
     lab.sql(lab.primary(), "DROP EXTENSION adminpack")
-    assert status == 1 and 'a function names "$libdir/adminpack"' in output, output
+    assert status == 1 and 'a function refers to "$libdir/adminpack"' in output, output
 
 
 @pytest.mark.long
