@@ -124,7 +124,8 @@ def test_why_names_a_backend_that_the_kernel_has_killed_for_lack_of_memory(lab):
         lines["Crash"])
     assert "greedy_report" in pathlib.Path(re.search(r" in (/\S+)$", lines["Crash"])[1]).read_text()
     said = lab.ctl("why", str(change["epoch"])).stdout
-    assert "the kernel killed a process for lack of memory" in said and said.count(" rose ") == 1
+    assert "the kernel killed a process for lack of memory" in said
+    assert said.count(" increased ") == 1
     assert "greedy_report" not in json.dumps(lab.rest(lab.wait_for_primary(), "/events")[1])
     order(lab)
 
