@@ -195,8 +195,7 @@ static void tell_duplicates(
     finding_make(
         &one, FINDING_TRANSACTIONS_FAIL, finding_number(effect->errors), say->database, say->error,
         finding_number(effect->window_ms / 1000), effect->message,
-        "; this is harmless if the application relies on these errors, as Rails' create_or_find_by "
-        "does");
+        "; this is harmless if the application relies on these errors (Rails' create_or_find_by)");
     one.level = FINDING_NOTE;
     findings_put(found, &one);
 }
