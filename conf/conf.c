@@ -1051,7 +1051,8 @@ void conf_read(
     }
     if (tree_full(tree)) {
         problem_missing(
-            problems, file, "the settings are larger than %zu bytes; shorten them", tree->size);
+            problems, file, "the settings are larger than %zu bytes when parsed; shorten them",
+            tree->size);
     }
 }
 

@@ -178,7 +178,8 @@ static void read_matchers(struct conf_dynamic *dynamic, struct problems *problem
 
         if (at->kind != NODE_MAP) {
             problem_error(
-                problems, at, "%s is not valid; specify a map of name, type, database, plugin",
+                problems, at,
+                "expected a map with the keys name, type, database or plugin, but found %s",
                 node_kind_text(at->kind));
             continue;
         }

@@ -511,7 +511,8 @@ static enum status load_into(
     }
     if (status == STATUS_OK && tree_full(&file->tree)) {
         problem_missing(
-            problems, path, "the settings are larger than %zu bytes; shorten them", memory_bytes);
+            problems, path, "the settings are larger than %zu bytes when parsed; shorten them",
+            memory_bytes);
         status = STATUS_FULL;
     }
     return status;

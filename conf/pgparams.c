@@ -920,7 +920,10 @@ void pgparams_check(const struct node *parameters, struct problems *problems)
             problem_error(problems, at, "\"%s\" is not valid; specify %s", at->text, wanted);
         } else if (is_wal_keep(at->key) && !wal_keep_bytes(at, &bytes)) {
             problem_error(
-                problems, at, "\"%s\" is not valid; specify at least 16MB or 1 segment", at->text);
+                problems, at,
+                "\"%s\" is not valid; specify at least 16MB for wal_keep_size, or 1 for "
+                "wal_keep_segments",
+                at->text);
         } else if (why_deadly(at) == NULL) {
             warn_of_surprise(problems, at);
         }

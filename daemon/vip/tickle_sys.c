@@ -159,7 +159,8 @@ static enum status list_sessions(
     list->cost_us = thread_us() - began_us;
     if (error != 0) {
         return ERR(
-            err, IO, "could not list TCP connections (%s); the module tcp_diag is required",
+            err, IO,
+            "could not list TCP connections (%s); check that the kernel has the module tcp_diag",
             strerror(error));
     }
     return STATUS_OK;

@@ -366,7 +366,10 @@ static void on_holders(void *owner, const struct sql_result *result)
                         "those transactions");
         }
     } else if (result->failure != SQL_FAILURE_NONE) {
-        watch_warn(local, "could not find the sessions that fill the lock table", result);
+        watch_warn(
+            local,
+            "the lock table is full, and the query for the sessions that hold the locks failed",
+            result);
     } else if (sessions_end_rows(local, result, &obstacle)) {
         local->held->signalled_ms = clock_boot_ms();
     }
