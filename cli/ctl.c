@@ -639,36 +639,3 @@ int ctl_no_leader(const struct node *cluster, const char *for_what)
     return ctl_error(
         "the cluster has no leader %s%s%s", for_what, problem[0] == '\0' ? "" : ": ", problem);
 }
-
-int ctl_usage(const char *usage, const struct options_spec specs[], size_t spec_count, bool mistake)
-{
-    FILE *stream = mistake ? stderr : stdout;
-
-    (void)fprintf(stream, "Usage: %s %s\n", CTL_NAME, usage);
-    if (spec_count > 0) {
-        (void)fputs("\nOptions:\n", stream);
-        options_describe(specs, spec_count, stream);
-    }
-    return mistake ? CTL_USAGE : CTL_OK;
-}
-
-struct ctl_call ctl_parse(
-    int argc, char **argv, const struct options_spec specs[], size_t spec_count)
-{
-    int first = argc;
-    const enum options_result result = options_parse(argc, argv, specs, spec_count, false, &first);
-
-    return (struct ctl_call){
-        .ok = result == OPTIONS_OK,
-        .wants_help = result == OPTIONS_HELP,
-        .words = argv + first,
-        .count = argc - first,
-        .specs = specs,
-        .spec_count = spec_count,
-    };
-}
-
-int ctl_call_usage(const struct ctl_call *call, const char *usage)
-{
-    return ctl_usage(usage, call->specs, call->spec_count, !call->wants_help);
-}

@@ -151,26 +151,4 @@ int ctl_fail(const struct err *err);
 /* Says that the cluster has no leader `for_what`, and why, as the nodes tell it. */
 int ctl_no_leader(const struct node *cluster, const char *for_what);
 
-/* Prints how the command is used, with its options, and returns the exit status. After a mistake it
- * prints to standard error. */
-int ctl_usage(
-    const char *usage, const struct options_spec specs[], size_t spec_count, bool mistake);
-
-/* How a command was called. It borrows the table of options and argv. */
-struct ctl_call {
-    bool ok; /* False after --help or a wrong option. Then there are no words. */
-    bool wants_help;
-    char **words; /* The arguments that are no options. NULL follows them. */
-    int count;
-    const struct options_spec *specs;
-    size_t spec_count;
-};
-
-/* Parses the options of a command, and stores their values where the table says. */
-struct ctl_call ctl_parse(
-    int argc, char **argv, const struct options_spec specs[], size_t spec_count);
-
-/* ctl_usage() for a call that cannot be carried out. Only --help is no mistake. */
-int ctl_call_usage(const struct ctl_call *call, const char *usage);
-
 #endif

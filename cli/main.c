@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/name.h"
 #include "base/revision.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/help.h"
 #include "cli/options_sys.h"
@@ -244,7 +245,7 @@ static int run_help(struct ctl *ctl, int argc, char **argv)
 
     (void)ctl;
     if (!call.ok || call.count == 0) {
-        return ctl_call_usage(&call, "help [COMMAND]");
+        return ctl_call_refuse(&call, "help [COMMAND]", "specify a command");
     }
     command = find(call.words[0]);
     if (command == NULL) {

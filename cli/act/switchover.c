@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/act/switchover.h"
+#include "cli/call.h"
 #include "cli/era.h"
 #include "cli/kit/cluster.h"
 #include "cli/member.h"
@@ -478,7 +479,9 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
     int status;
 
     if (ctl_cluster(ctl, name, &cluster, &err) != STATUS_OK) {
-        return ctl_fail(&err);
+        return cluster != NULL && name != NULL && member_find(cluster, name) != NULL
+                   ? ctl_error("\"%s\" is a member, not a cluster; use --candidate %s", name, name)
+                   : ctl_fail(&err);
     }
     text_add(&ctl->text, "Current cluster topology\n");
     status = show_members(ctl, cluster, ROWS_PRETTY, false);
@@ -530,7 +533,7 @@ int switchover_parse_and_run(
     if (call.count == 2) {
         return too_many(call.words[1]);
     }
-    if (!call.ok || call.count > 1) {
+    if (!ctl_call_has(&call, 0, 1)) {
         return ctl_call_usage(&call, usage);
     }
     if (!change->planned && change->leader != NULL) {

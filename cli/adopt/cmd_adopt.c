@@ -15,6 +15,7 @@
 #include "cli/adopt/inherit.h"
 #include "cli/adopt/take_over.h"
 #include "cli/adopt/trial_sys.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/dirs_sys.h"
@@ -672,7 +673,7 @@ int cmd_adopt(struct ctl *ctl, int argc, char **argv)
     int status;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count > 1) {
+    if (!ctl_call_has(&call, 0, 1)) {
         return ctl_call_usage(&call, usage);
     }
     if (job.meeting.from != NULL && (job.typed_witness != NULL || raft_port != NULL)) {

@@ -6,6 +6,7 @@
 #include "base/name.h"
 #include "cli/backup/job.h"
 #include "cli/backup/restore_test.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/cluster.h"
 #include "cli/member.h"
@@ -245,6 +246,7 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] =
         "backup [OPTION]... enable [DIR | repo2] | list | now | verify | test";
+    static const char verbs[] = "enable, list, now, verify, test";
     static struct backup_job job; /* It is large. */
     const char *stanza = NULL;
     const char *directory = NULL;
@@ -300,7 +302,7 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
         return restore_test_command(&job, &test);
     }
     if (test.only_cleans || shapes_test(&test)) {
-        return ctl_call_usage(&call, usage);
+        return ctl_call_refuse_subcommand(&call, usage, verbs);
     }
     if (text_equal(verb, "list") && call.count == 1 && stanza != NULL && !job.restarts &&
         !is_full) {
@@ -321,7 +323,7 @@ static int run_verb(struct ctl *ctl, int argc, char **argv)
     }
     if ((!enables && !lists && !verifies && !(is_plain && text_equal(verb, "now"))) ||
         (further != NULL && (stanza != NULL || job.restarts))) {
-        return ctl_call_usage(&call, usage);
+        return ctl_call_refuse_subcommand(&call, usage, verbs);
     }
     if (backup_read_node(&job, !lists, &err) != STATUS_OK) {
         status = ctl_fail(&err);

@@ -7,6 +7,7 @@
 
 #include "base/name.h"
 #include "cli/backup/job.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/run_sys.h"
 

@@ -8,6 +8,7 @@
 #include "base/clock_sys.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/check/check_cluster.h"
 #include "cli/check/check_machine.h"
 #include "cli/check/here_apt_sys.h"
@@ -657,7 +658,7 @@ int cmd_check(struct ctl *ctl, int argc, char **argv)
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count > 1 || !show_form(format, &form)) {
+    if (!ctl_call_has(&call, 0, 1) || !show_form(format, &form)) {
         return ctl_call_usage(&call, usage);
     }
     return check_report(ctl, call.words[0], form, is_short, has_details);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/cmd/admit_members_sys.h"
 #include "cli/cmd/admit_names_sys.h"
@@ -438,8 +439,7 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     }
     if (call.count == 0 && find_missing(&job) != NULL) {
-        (void)ctl_error("%s", find_missing(&job));
-        return ctl_call_usage(&call, USAGE);
+        return ctl_call_refuse(&call, USAGE, find_missing(&job));
     }
     if (read_request(&ctl->tree, &job, &call, &err) != STATUS_OK ||
         this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||

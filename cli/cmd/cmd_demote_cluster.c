@@ -1,4 +1,5 @@
 #include "cli/act/standby.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 
 int cmd_demote_cluster(struct ctl *ctl, int argc, char **argv)
@@ -17,7 +18,7 @@ int cmd_demote_cluster(struct ctl *ctl, int argc, char **argv)
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count > 1) {
+    if (!ctl_call_has(&call, 0, 1)) {
         return ctl_call_usage(&call, "demote-cluster [OPTION]... [CLUSTER]");
     }
     if (change.host == NULL && change.port == NULL && change.restore_command == NULL) {

@@ -4,6 +4,7 @@
 
 #include "base/name.h"
 #include "base/url.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/settings_file_sys.h"
 #include "cli/member.h"
@@ -542,7 +543,7 @@ int cmd_dsn(struct ctl *ctl, int argc, char **argv)
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count > 1 || !select_role(wanted.role) || !knows_driver(wanted.driver) ||
+    if (!ctl_call_has(&call, 0, 1) || !select_role(wanted.role) || !knows_driver(wanted.driver) ||
         !knows_via(wanted.via)) {
         return ctl_call_usage(&call, usage);
     }

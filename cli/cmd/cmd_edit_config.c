@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/number.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/cmd/config.h"
 #include "cli/cmd/take_setting.h"
@@ -422,6 +423,22 @@ static void advise_parameters(
     }
 }
 
+/* The opposite mistake, as in `-p ttl=5`. */
+static void advise_settings(
+    struct ctl *ctl, const struct options_list *parameters, struct text *out)
+{
+    for (size_t i = 0; i < parameters->count; i++) {
+        const char *parameter = parameters->values[i];
+        const char *key = tree_text_n(&ctl->tree, parameter, strcspn(parameter, "="));
+
+        if (key != NULL && conf_table_find(conf_table(CONF_TABLE_DYNAMIC), key) != NULL) {
+            text_addf(
+                out, "\n%s is a cluster setting, not a PostgreSQL parameter; use: -s %s", key,
+                parameter);
+        }
+    }
+}
+
 static int edit_by_options(
     struct ctl *ctl, const struct change *change, const struct edited *edited)
 {
@@ -441,6 +458,7 @@ static int edit_by_options(
     outcome = change_to(ctl, change, edited, wanted, &wrong);
     if (outcome == OUTCOME_WRONG) {
         advise_parameters(ctl, &change->settings, &wrong);
+        advise_settings(ctl, &change->parameters, &wrong);
         return ctl_error("%s", why);
     }
     if (outcome != OUTCOME_DONE) {
@@ -648,10 +666,12 @@ int cmd_edit_config(struct ctl *ctl, int argc, char **argv)
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
     if (call.count > 1) {
-        (void)ctl_error("specify each setting as -s KEY=VALUE, and quote it if it contains spaces");
+        return ctl_call_refuse(
+            &call, usage,
+            "specify each setting as -s KEY=VALUE, and quote it if it contains spaces");
     }
-    if (!call.ok || call.count > 1 || (change.apply != NULL && change.replace != NULL)) {
-        return ctl_call_usage(&call, usage);
+    if (!call.ok || (change.apply != NULL && change.replace != NULL)) {
+        return ctl_call_refuse(&call, usage, "--apply and --replace cannot be used together");
     }
     if (change.taken.count > 0 && (change.apply != NULL || change.replace != NULL ||
                                    change.settings.count > 0 || change.parameters.count > 0)) {

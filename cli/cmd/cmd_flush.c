@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/each.h"
 #include "cli/member.h"
@@ -82,7 +83,7 @@ int cmd_flush(struct ctl *ctl, int argc, char **argv)
     const bool restart = text_equal(target, "restart");
 
     if (!restart && !text_equal(target, "switchover")) {
-        return ctl_call_usage(&call, usage);
+        return ctl_call_refuse(&call, usage, "the last argument must be restart or switchover");
     }
     arguments = (struct select_arguments){call.words, call.count - 1};
     status = select_ask_cluster(ctl, &arguments, &cluster);

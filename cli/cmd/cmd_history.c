@@ -1,3 +1,4 @@
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/events.h"
 #include "cli/output/show.h"
@@ -34,7 +35,7 @@ int cmd_history(struct ctl *ctl, int argc, char **argv)
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count > 1 || !show_form(format, &form)) {
+    if (!ctl_call_has(&call, 0, 1) || !show_form(format, &form)) {
         return ctl_call_usage(&call, usage);
     }
     if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK ||

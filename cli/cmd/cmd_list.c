@@ -1,3 +1,4 @@
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/output/listing.h"
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/events.h"
 #include "cli/member.h"
@@ -188,7 +189,7 @@ int cmd_lost(struct ctl *ctl, int argc, char **argv)
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count > 1 || !show_form(format, &form)) {
+    if (!ctl_call_has(&call, 0, 1) || !show_form(format, &form)) {
         return ctl_call_usage(&call, usage);
     }
     if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK) {

@@ -6,6 +6,7 @@
 
 #include "base/name.h"
 #include "base/url.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/place_sys.h"
 #include "cli/member.h"
@@ -459,7 +460,7 @@ int cmd_member(struct ctl *ctl, int argc, char **argv)
         return replace_member(ctl, call.words[1], tags, force, &meeting);
     }
     if (call.count != 2 || !text_equal(call.words[0], "remove")) {
-        return ctl_call_usage(&call, usage);
+        return ctl_call_refuse_subcommand(&call, usage, "list, add, replace, remove");
     }
     if (ctl_cluster(ctl, NULL, &cluster, &err) != STATUS_OK) {
         return ctl_fail(&err);

@@ -1,4 +1,5 @@
 #include "cli/act/pause.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 
 int cmd_pause(struct ctl *ctl, int argc, char **argv)
@@ -9,6 +10,6 @@ int cmd_pause(struct ctl *ctl, int argc, char **argv)
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    return call.ok && call.count <= 1 ? pause_change(ctl, call.words[0], true, wait)
-                                      : ctl_call_usage(&call, "pause [OPTION]... [CLUSTER]");
+    return ctl_call_has(&call, 0, 1) ? pause_change(ctl, call.words[0], true, wait)
+                                     : ctl_call_usage(&call, "pause [OPTION]... [CLUSTER]");
 }

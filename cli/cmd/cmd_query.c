@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/editor_sys.h"
 #include "cli/kit/own_cluster_sys.h"
@@ -354,9 +355,9 @@ int cmd_query(struct ctl *ctl, int argc, char **argv)
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
     if (call.count > 1) {
-        (void)ctl_error("put the statement after -c, in quotes");
+        return ctl_call_refuse(&call, usage, "put the statement after -c, in quotes");
     }
-    if (!call.ok || call.count > 1 || !show_form(format, &request.form) || !show_watch(&watch) ||
+    if (!call.ok || !show_form(format, &request.form) || !show_watch(&watch) ||
         !select_role(request.role)) {
         return ctl_call_usage(&call, usage);
     }

@@ -6,6 +6,7 @@
 
 #include "base/name.h"
 #include "cli/act/pause.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/era.h"
 #include "cli/kit/await.h"
@@ -206,7 +207,7 @@ int cmd_recover(struct ctl *ctl, int argc, char **argv)
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count != 0) {
+    if (!ctl_call_has(&call, 0, 0)) {
         return ctl_call_usage(&call, usage);
     }
     if (ctl_choose_own_node(ctl, &state, &err) != STATUS_OK) {

@@ -3,6 +3,7 @@
 
 #include "base/clock_sys.h"
 #include "base/time.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/member.h"

@@ -3,6 +3,7 @@
 
 #include "base/name.h"
 #include "base/words.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/select.h"

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/node_sys.h"
 #include "cli/prompt_sys.h"
@@ -97,7 +98,7 @@ int cmd_remove(struct ctl *ctl, int argc, char **argv)
     int status;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count != 1) {
+    if (!ctl_call_has(&call, 1, 1)) {
         return ctl_call_usage(&call, usage);
     }
     problems_init(&problems);

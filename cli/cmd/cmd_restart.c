@@ -1,4 +1,5 @@
 #include "cli/act/restart.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 
 int cmd_restart(struct ctl *ctl, int argc, char **argv)

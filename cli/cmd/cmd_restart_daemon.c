@@ -13,6 +13,7 @@
 #include "base/revision.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/digest_gnutls.h"
@@ -243,7 +244,7 @@ int cmd_restart_daemon(struct ctl *ctl, int argc, char **argv)
     };
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
 
-    if (!call.ok || call.count != 0) {
+    if (!ctl_call_has(&call, 0, 0)) {
         return ctl_call_usage(&call, "restart-daemon [OPTION]...");
     }
     if (only_notes) {

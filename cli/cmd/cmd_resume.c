@@ -1,5 +1,6 @@
 #include "base/name.h"
 #include "cli/act/pause.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/cluster.h"
 #include "cli/told_findings.h"
@@ -19,7 +20,7 @@ int cmd_resume(struct ctl *ctl, int argc, char **argv)
     struct node *config = NULL;
     struct err err;
 
-    if (!call.ok || call.count > 1) {
+    if (!ctl_call_has(&call, 0, 1)) {
         return ctl_call_usage(&call, "resume [OPTION]... [CLUSTER]");
     }
     if (!force && (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK ||

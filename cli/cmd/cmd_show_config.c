@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "base/mask.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/edit.h"
 #include "conf/tree_yaml.h"
@@ -13,7 +14,7 @@ int cmd_show_config(struct ctl *ctl, int argc, char **argv)
     struct err err;
     const struct ctl_call call = ctl_parse(argc, argv, NULL, 0);
 
-    if (!call.ok || call.count > 1) {
+    if (!ctl_call_has(&call, 0, 1)) {
         return ctl_call_usage(&call, "show-config [CLUSTER]");
     }
     if (ctl_cluster(ctl, call.words[0], &cluster, &err) != STATUS_OK ||

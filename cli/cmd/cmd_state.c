@@ -11,6 +11,7 @@
 
 #include "base/name.h"
 #include "base/when.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/cmd/config.h"
 #include "cli/edit.h"
@@ -309,5 +310,5 @@ int cmd_state(struct ctl *ctl, int argc, char **argv)
     if (call.count == 2 && text_equal(call.words[0], "load")) {
         return load(ctl, call.words[1], force);
     }
-    return ctl_call_usage(&call, usage);
+    return ctl_call_refuse_subcommand(&call, usage, "dump, load");
 }

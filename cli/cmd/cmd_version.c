@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/member.h"
 #include "cli/select.h"

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/events.h"
 #include "cli/options_sys.h"
@@ -64,9 +65,15 @@ int cmd_why(struct ctl *ctl, int argc, char **argv)
     const bool has_epoch = call.count > 0 && is_number(call.words[call.count - 1]);
     const int names = call.count - (has_epoch ? 1 : 0);
 
-    if (!call.ok || names > 1 || (all && has_epoch) || !show_form(format, &form) ||
-        form == ROWS_TSV) {
+    if (!ctl_call_has(&call, 0, has_epoch ? 2 : 1) || !show_form(format, &form)) {
         return ctl_call_usage(&call, usage);
+    }
+    if (all && has_epoch) {
+        return ctl_call_refuse(&call, usage, "specify either --all or an epoch");
+    }
+    if (form == ROWS_TSV) {
+        return ctl_call_refuse(
+            &call, usage, "this command has no tsv format; specify pretty, json or yaml");
     }
     errno = 0;
     epoch = has_epoch ? strtoull(call.words[call.count - 1], NULL, 10) : 0;

@@ -7,6 +7,7 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/operation_sys.h"
@@ -415,5 +416,6 @@ int cmd_pgbouncer(struct ctl *ctl, int argc, char **argv)
     if ((job.enables && !job.is_local) || text_equal(word, "disable")) {
         return run(&job, only_checks);
     }
-    return ctl_call_usage(&call, "pgbouncer enable | disable [OPTION]...");
+    return ctl_call_refuse_subcommand(
+        &call, "pgbouncer enable | disable [OPTION]...", "enable, disable");
 }

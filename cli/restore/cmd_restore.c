@@ -10,6 +10,7 @@
 #include "backup/repos.h"
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
@@ -507,20 +508,27 @@ static int run(struct ctl *ctl, const struct request *request)
     return is_whole ? go_back(request, &restore) : make_copy(request, &restore);
 }
 
-static bool fits_together(const struct request *request)
+/* Why the options cannot be used together, or NULL. */
+static const char *find_conflict(const struct request *request)
 {
     const int list_count = request->list_drops + (request->table != NULL);
 
     if ((request->to != NULL) + list_count + request->undo + request->done != 1) {
-        return false;
+        return "specify exactly one of --to, --list-drops, --list-changes, --undo and --done";
     }
     if (lists(request)) {
-        return request->into == NULL && request->port == NULL && !request->only_check;
+        return request->into == NULL && request->port == NULL && !request->only_check
+                   ? NULL
+                   : "--into, --port and --check cannot be used with --list-drops or "
+                     "--list-changes";
     }
     if (request->to == NULL && (request->into != NULL || request->timeline != NULL)) {
-        return false;
+        return "--into and --timeline cannot be used with --undo or --done";
     }
-    return request->into != NULL || (request->port == NULL && request->repository == NULL);
+    if (request->into == NULL && (request->port != NULL || request->repository != NULL)) {
+        return "--port and --repository require --into";
+    }
+    return NULL;
 }
 
 static int check_options(const struct request *request, size_t database_count)
@@ -591,8 +599,11 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
          (call.count > 1 && text_equal(call.words[1], "ago")))) {
         return ctl_error("--since: put the whole time in quotes, as in --since '2026-08-01 03:00'");
     }
-    if (!call.ok || call.count > 1 || !fits_together(&request)) {
+    if (!ctl_call_has(&call, 0, 1)) {
         return ctl_call_usage(&call, usage);
+    }
+    if (find_conflict(&request) != NULL) {
+        return ctl_call_refuse(&call, usage, find_conflict(&request));
     }
     if (check_options(&request, databases.count) != CTL_OK) {
         return CTL_FAILED;

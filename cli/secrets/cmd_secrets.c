@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/secrets/repair.h"
 #include "cli/secrets/rotate.h"
@@ -92,7 +93,8 @@ int cmd_secrets(struct ctl *ctl, int argc, char **argv)
     int status;
 
     if (!rotates && !repairs) {
-        return ctl_call_usage(&call, "secrets [OPTION]... rotate [NAME]... | repair");
+        return ctl_call_refuse_subcommand(
+            &call, "secrets [OPTION]... rotate [NAME]... | repair", "rotate, repair");
     }
     for (int i = 1; i < call.count; i++) {
         if (read_name(&rotation, call.words[i], &err) != STATUS_OK) {

@@ -10,6 +10,7 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/edit.h"
 #include "cli/kit/await.h"
@@ -480,7 +481,8 @@ int cmd_settings(struct ctl *ctl, int argc, char **argv)
     int status;
 
     if (!sets && !unsets) {
-        return ctl_call_usage(&call, "settings [OPTION]... set KEY=VALUE... | unset KEY...");
+        return ctl_call_refuse_subcommand(
+            &call, "settings [OPTION]... set KEY=VALUE... | unset KEY...", "set, unset");
     }
     if (read_call(&change, &call, sets, &err) != STATUS_OK ||
         own_daemon_find(ctl, &change.daemon, &err) != STATUS_OK) {

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/node_sys.h"
@@ -253,7 +254,7 @@ int cmd_invite_cluster(struct ctl *ctl, int argc, char **argv)
     char slot[64];
     struct err err;
 
-    if (!call.ok || call.count < 2) {
+    if (!ctl_call_has(&call, 2, argc)) {
         return ctl_call_usage(&call, "invite-cluster [OPTION]... CLUSTER NAME=ADDRESS...");
     }
     if (plan_check_name(call.words[0], &err) != STATUS_OK ||

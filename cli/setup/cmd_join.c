@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/firewall/firewall.h"
 #include "cli/kit/meet/meeting.h"
@@ -163,7 +164,7 @@ int cmd_join(struct ctl *ctl, int argc, char **argv)
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
     struct operation operation;
 
-    if (!call.ok || call.count != 1) {
+    if (!ctl_call_has(&call, 1, 1)) {
         return ctl_call_usage(&call, "join [OPTION]... ADDRESS");
     }
     job.meeting.from = call.words[0];

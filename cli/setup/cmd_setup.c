@@ -8,6 +8,7 @@
 #include "base/file_sys.h"
 #include "base/layout_sys.h"
 #include "base/path.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/rivals_sys.h"
@@ -346,7 +347,7 @@ static void advise_ttl(struct ctl *ctl)
         tree_get(root, "bootstrap.dcs.ttl") == NULL &&
         run_program(detect, kind, sizeof kind) == 0) {
         (void)printf("This is a virtual machine. With the default ttl of 2, a stall of 0.6 s "
-                     "causes a failover.\n"
+                     "can cause a failover.\n"
                      "Set ttl to 5, or to 10 with live migration: sudo " CTL_NAME
                      " edit-config -s ttl=5\n");
     }
@@ -403,7 +404,8 @@ static int start(void *argument)
     }
     if (!is_again && plan_waits_across_sites(&job->plan)) {
         (void)printf(
-            "Commits will wait for a replica at another site, so losing a site loses no commits\n"
+            "Commits will wait for a replica at another site, so they survive the loss of a site.\n"
+            "If no such replica is available, they wait for a local one instead\n"
             "(synchronous_cross_site: prefer_remote).\n");
     }
     if (!is_again && plan_losses(&job->plan) > 1 && tell_of_losses(job, &err) != STATUS_OK) {
@@ -501,6 +503,28 @@ static const struct operation_step *steps(const void *job)
 
 static const struct operation_kind kind = {.name = "setup", .steps = steps};
 
+/* Why the options and the number of arguments do not fit together, or NULL. */
+static const char *find_conflict(const struct choice *choice, bool undoes, int argument_count)
+{
+    const int sources =
+        choice->from_server + (choice->standby_of != NULL) + (choice->from_backup != NULL);
+
+    if (sources > 1) {
+        return "specify only one of --from-server, --from-backup and --standby-of";
+    }
+    if (undoes) {
+        return argument_count > 0 || choice->checks ? "--undo accepts neither arguments nor --check"
+                                                    : NULL;
+    }
+    if (argument_count == 0 && !prompt_is_terminal()) {
+        return "specify the nodes as arguments, or run the command in a terminal to be prompted";
+    }
+    if (sources == 0 && (choice->force || choice->checks)) {
+        return "--check and --force apply only to existing data, as with --from-server";
+    }
+    return NULL;
+}
+
 int cmd_setup(struct ctl *ctl, int argc, char **argv)
 {
     static const char usage[] = "setup [OPTION]... [NAME=ADDRESS[@SITE]]...";
@@ -589,13 +613,10 @@ int cmd_setup(struct ctl *ctl, int argc, char **argv)
     };
     struct operation operation;
     const struct ctl_call call = ctl_parse(argc, argv, specs, ARRAY_SIZE(specs));
-    const int sources =
-        choice->from_server + (choice->standby_of != NULL) + (choice->from_backup != NULL);
+    const char *conflict = find_conflict(choice, undoes, call.count);
 
-    if (!call.ok || sources > 1 ||
-        (undoes ? call.count > 0 || choice->checks : call.count == 0 && !prompt_is_terminal()) ||
-        (!undoes && sources == 0 && (choice->force || choice->checks))) {
-        return ctl_call_usage(&call, usage);
+    if (!call.ok || conflict != NULL) {
+        return ctl_call_refuse(&call, usage, conflict);
     }
     if (source_recall(&job) != CTL_OK) {
         return CTL_FAILED;

@@ -3,6 +3,7 @@
  */
 #include <stdio.h>
 
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/duration.h"
 #include "cli/kit/await.h"
@@ -133,7 +134,7 @@ int cmd_ok_to_stop(struct ctl *ctl, int argc, char **argv)
     uint64_t limit_ms = waits ? WAIT_MS : 0;
 
     ctl->accepts_masks = true;
-    if (!call.ok || call.count > 1) {
+    if (!ctl_call_has(&call, 0, 1)) {
         return ctl_call_usage(&call, "ok-to-stop [OPTION]... [MEMBER]");
     }
     if (timeout != NULL && !waits) {

@@ -10,6 +10,7 @@
 #include "base/name.h"
 #include "base/revision.h"
 #include "base/when.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/node_sys.h"
 #include "cli/member.h"
@@ -342,7 +343,7 @@ int cmd_support(struct ctl *ctl, int argc, char **argv)
     char name[64];
     struct when when;
 
-    if (!call.ok || call.count > 0) {
+    if (!ctl_call_has(&call, 0, 0)) {
         return ctl_call_usage(&call, "support [OPTION]...");
     }
     if (no_logs && full_logs) {

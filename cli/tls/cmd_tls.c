@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/authority_gnutls.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/await.h"
 #include "cli/kit/cluster.h"
@@ -531,5 +532,6 @@ int cmd_tls(struct ctl *ctl, int argc, char **argv)
     if (text_equal(word, "new-secret") && argc == 2) {
         return print_new_secret(ctl);
     }
-    return ctl_call_usage(&call, "tls authority | new-secret | enable [OPTION]...");
+    return ctl_call_refuse_subcommand(
+        &call, "tls authority | new-secret | enable [OPTION]...", "authority, new-secret, enable");
 }

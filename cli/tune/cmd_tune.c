@@ -3,6 +3,7 @@
  */
 #include <stdio.h>
 
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/provision/tuner.h"
 
@@ -16,7 +17,7 @@ int cmd_tune(struct ctl *ctl, int argc, char **argv)
     struct survey survey;
     struct err err;
 
-    if (!call.ok || call.count > 1) {
+    if (!ctl_call_has(&call, 0, 1)) {
         return ctl_call_usage(&call, "tune [OPTION]... [CLUSTER]");
     }
     if (tuner_survey(ctl, call.words[0], &survey, &err) != STATUS_OK) {

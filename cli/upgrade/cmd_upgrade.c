@@ -6,6 +6,7 @@
 
 #include "base/file_sys.h"
 #include "base/name.h"
+#include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/kit/swap_sys.h"
 #include "cli/member.h"
@@ -275,6 +276,7 @@ static int run(struct job *job, const char *name)
 
 int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
 {
+    static const char usage[] = "upgrade --to VERSION [OPTION]... [CLUSTER]";
     static struct job job;
     const char *reuse = NULL;
     bool only_check = false;
@@ -304,8 +306,11 @@ int cmd_upgrade(struct ctl *ctl, int argc, char **argv)
     if (call.ok && reuse != NULL && call.count == 0) {
         return upgrade_node_reuse(ctl, reuse);
     }
-    if (!call.ok || job.to == NULL || call.count > 1) {
-        return ctl_call_usage(&call, "upgrade --to VERSION [OPTION]... [CLUSTER]");
+    if (!ctl_call_has(&call, 0, 1)) {
+        return ctl_call_usage(&call, usage);
+    }
+    if (job.to == NULL) {
+        return ctl_call_refuse(&call, usage, "specify the new major version, as in --to 17");
     }
     if (upgrade_node_read(ctl, &job.node, &err) != STATUS_OK ||
         meeting_read_code(&job.meeting, &err) != STATUS_OK) {

@@ -206,6 +206,7 @@ def test_wrong_use_is_status_2(cluster):
         result = cluster.ctl(*words)
         assert result.returncode == 2, words
         assert "Usage: pgbatonctl" in result.stderr
+        assert not words or not result.stderr.startswith("Usage"), f"no cause for {words}"
     assert "Usage: pgbatonctl list" in well(cluster.ctl("list", "--help"))
     assert "Commands:" in well(cluster.ctl("--help"))
     assert well(cluster.ctl("--version")).startswith("pgbatonctl version ")
@@ -241,6 +242,8 @@ def test_bash_completes_what_the_help_names(cluster, words, expected):
     (["pause", "n2"], '"n2" is a member, not a cluster; specify the cluster name "demo" first'),
     (["edit-config", "ttl=5"], "use -s ttl=5"),
     (["switchover", "demo", "n2", "--force"], "use --candidate n2"),
+    (["switchover", "n2", "--force"], "use --candidate n2"),
+    (["failover", "n2", "--force"], "use --candidate n2"),
     (["switchover", "--candidate", "--force"], "--candidate requires a value"),
     (["lst"], 'Did you mean "list"?'),
     (["switch"], 'Did you mean "switchover"?'),
@@ -260,6 +263,18 @@ def test_bash_completes_what_the_help_names(cluster, words, expected):
     (["list", "--watch", "soon"], 'specify seconds, such as 5'),
     (["status"], '"list" shows the members'),
     (["promote", "n2"], '"switchover" makes another member'),
+    (["backup", "lst"], 'unknown subcommand "lst"; specify one of: enable, list, now'),
+    (["backup"], "the subcommand is missing"),
+    (["backup", "list", "--full"], 'do not match the usage of "list"'),
+    (["member", "add"], 'do not match the usage of "add"'),
+    (["history", "demo", "extra"], 'unexpected argument "extra"'),
+    (["join"], "an argument is missing"),
+    (["upgrade"], "specify the new major version"),
+    (["restore"], "specify exactly one of --to"),
+    (["restore", "--to", "latest", "--port", "5555"], "--port and --repository require --into"),
+    (["setup", "--from-server", "--from-backup", "x"], "specify only one of --from-server"),
+    (["edit-config", "--apply", "a", "--replace", "b"], "cannot be used together"),
+    (["why", "--all", "3"], "either --all or an epoch"),
 ])
 def test_a_mistake_is_answered_with_what_would_be_right(cluster, words, text):
     result = cluster.ctl(*words)
@@ -1072,6 +1087,13 @@ def test_a_ttl_that_is_no_number_gets_no_forecast(cluster):
     cluster.answer_all("PATCH /config", 400, "ttl: not a number")
     result = cluster.ctl("edit-config", "-s", "ttl=five", "--force")
     assert "was rejected" in result.stderr and "takes effect" not in result.stdout
+
+
+def test_a_cluster_setting_that_is_rejected_as_a_parameter_gets_the_right_option(cluster):
+    cluster.answer_all("GET /config", 200, {"ttl": 10})
+    cluster.answer_all("PATCH /config", 400, "unrecognized configuration parameter")
+    refused(cluster.ctl("edit-config", "-p", "ttl=5", "--force"), "use: -s ttl=5")
+    assert "use: -s" not in refused(cluster.ctl("edit-config", "-p", "work_mme=5", "--force"))
 
 
 def test_edit_config_shows_and_sends_the_difference(cluster):
