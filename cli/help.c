@@ -11,9 +11,9 @@
 
 /* clang-format off */
 #define DEFER_ABOUT \
-    "--defer waits for long-running work on the primary: any concurrent index build, any " \
-    "transaction that has run for 5 s and holds an exclusive table lock, as ALTER TABLE does, " \
-    "and other work that has run for a minute. More recent work is terminated."
+    "--defer waits for long-running work on the primary: concurrent index builds, transactions " \
+    "older than 5 s that hold an exclusive table lock (such as ALTER TABLE), and other work " \
+    "older than a minute. Any newer work is terminated when the primary stops."
 
 static const struct help {
     const char *command;
@@ -53,14 +53,15 @@ static const struct help {
      "The values override those in postgresql.base.conf. If both the daemon and the guard hang on "
      "the primary, the watchdog resets that machine."},
     {"pgbouncer",
-     "`enable` sets up PgBouncer 1.24 or later on this node, for transaction pooling on port "
-     "6432. PgBouncer then follows the primary, and uses its passwords and pg_hba rules. A "
-     "watcher process closes the port whenever PgBouncer does not lead to the primary. Run the "
-     "command as root on each node. `disable` undoes the setup, even if the daemon is not "
+     "`enable` sets up PgBouncer 1.24 or later on this node, for transaction pooling on port 6432. "
+     "PgBouncer then follows the primary, and uses the primary's passwords and pg_hba rules. A "
+     "watcher process closes the port whenever clients cannot reach the primary through it. Run "
+     "the command as root on each node. `disable` undoes the setup, even if the daemon is not "
      "running. Both are safe to repeat.",
      {"pgbouncer enable --check", "pgbouncer enable", "pgbouncer disable"},
-     "`disable` disconnects the clients of this PgBouncer. On the last node it also drops the "
-     "role pgbaton_pooler, which the PgBouncers of a standby cluster need too."},
+     "`disable` disconnects the clients of this PgBouncer. On the last node with PgBouncer, it "
+     "also drops the role pgbaton_pooler. If you have a standby cluster, its PgBouncers still need "
+     "that role."},
     {"tls",
      "`authority` prints the certificate of the cluster's own certificate authority (CA), which "
      "clients need for sslmode=verify-full. `enable` sets up such a CA for a running cluster. Run "
@@ -92,9 +93,9 @@ static const struct help {
     {"history",
      "Shows when the primary changed, at which WAL position, and why. For the details of one "
      "change, including whether it lost commits, run `pgbatonctl why`. With --verbose, the Begins "
-     "column shows when it became safe to promote the new primary: when the old one was known to "
-     "be stopped (`old primary gone`), when it could no longer acknowledge commits (`with the "
-     "proof`), or when its leader lease expired (`after the lease`).",
+     "column shows what made the promotion safe: the old primary was known to be stopped (`old "
+     "primary gone`), it could no longer acknowledge commits (`with the proof`), or its leader "
+     "lease had expired (`after the lease`).",
      {"history"},
      ONLY_READS},
     {"why",
@@ -111,25 +112,25 @@ static const struct help {
      "--acknowledge clears the warnings in `list` and `check` for all users, and does not restore "
      "any data. Without it, the command is read-only."},
     {"support",
-     "Collects diagnostics in one text file that you can attach to a support request: the "
-     "findings, the events of all nodes in time order, the settings without secrets, and this "
+     "Collects diagnostics in one text file that you can attach to a support request: the problems "
+     "found, the events of all nodes in time order, the settings without secrets, and this "
      "machine's sessions and logs. It works even while nodes are down. Only the file's owner can "
      "read it.",
      {"support", "support --no-logs --output /tmp/ha.txt"},
-     "Statements, details and quoted values are removed from the logs, unless you specify "
+     "SQL statements, DETAIL lines and quoted values are removed from the logs, unless you specify "
      "--full-logs. Names in double quotes are kept. Review the file before you send it. The "
      "command changes nothing in the cluster."},
     {"dsn",
      "Prints the host and port of the primary, or of another member, as a connection string for "
      "psql or a script. For an application, use --via or --all, which print a string that still "
      "reaches the primary after a failover. --via pgbouncer lists the PgBouncer of each node, or "
-     "only the one on --member. For node-postgres, which accepts only one host, it uses the "
-     "virtual IP (VIP) instead.",
+     "only the one on --member. node-postgres accepts only one host, so its string uses the "
+     "PgBouncer at the virtual IP (VIP).",
      {"dsn --via vip --driver jdbc", "dsn --role replica", "dsn --all"},
      "Without --via or --all, the string points to one machine, so do not put it in an "
      "application's configuration. With a multi-host string, a network outage of 3 s disconnects "
-     "the sessions, and a query that is sent to a failed node still waits as long as "
-     "net.ipv4.tcp_retries2 allows."},
+     "the sessions. However, a query sent to a failed node hangs until the client's TCP timeout "
+     "(net.ipv4.tcp_retries2)."},
     {"query",
      "Runs SQL on the primary, or on another member, so you do not need to know its address. With "
      "sudo on a node, it logs in as the superuser unless you specify another user.",
@@ -150,10 +151,10 @@ static const struct help {
      "and writes stop briefly. Unlogged tables are empty afterwards."},
     {"failover",
      "Promotes the replica that you specify, even if that loses commits. You rarely need this "
-     "command, because failover is normally automatic. Use it only when the primary is down and "
-     "no replica has taken over; `list` shows why none has. If the primary is still running, use "
+     "command, because failover is normally automatic. Use it only when the primary is down and no "
+     "replica has taken over; `list` shows why none has. If the primary is still running, use "
      "`switchover` instead, which loses no commits. If a majority of the members is permanently "
-     "lost and `list` recommends no failover, use `recover`.",
+     "lost and `list` does not recommend a failover, use `recover`.",
      {"failover --candidate n2", "failover --candidate n2 --force --without-quorum"},
      "Commits that the candidate has not received are lost, even with synchronous_mode. If the "
      "cluster is paused or has no quorum, first make sure that the old primary is powered off, or "
@@ -177,9 +178,9 @@ static const struct help {
      "to the repository, which is DIR or else the one in pgbackrest.conf. Once you have run it on "
      "every node, the primary archives its WAL and takes a backup every day. `list` shows the "
      "backups. `now` takes a backup, and `verify` reads the whole repository and fails if a file "
-     "is damaged or missing; run these two on the primary's node. `test` restores to the end of "
-     "the archive in a scratch directory, reads from each database, and removes the copy. With "
-     "--stanza, `test` also runs on a machine that is not a node.",
+     "is damaged or missing; run these two on the primary's node. `test` restores a backup into a "
+     "scratch directory, replays all archived WAL, reads from each database, and removes the copy. "
+     "With --stanza, `test` also runs on a machine that is not a node.",
      {"backup enable /srv/backup --restart", "backup list", "backup now"},
      "--restart restarts PostgreSQL on each member, which disconnects its sessions. While the "
      "repository is unreachable, WAL accumulates on the primary's disk."},
@@ -193,7 +194,7 @@ static const struct help {
     {"upgrade",
      "Upgrades the cluster to a new major version of PostgreSQL with pg_upgrade. First install "
      "that version and run this command with --check on each node. Then start the upgrade on the "
-     "primary, which prints the command to run on the other nodes.",
+     "primary's node. It prints the command to run on the other nodes.",
      {"upgrade --to 18 --check", "upgrade --to 18"},
      "Clients cannot write during the upgrade. --back discards everything written since the "
      "upgrade. --done deletes the old data. After --done, or with --no-way-back, you cannot roll "
@@ -214,8 +215,8 @@ static const struct help {
      "New settings take effect immediately, so an error in pg_hba can lock clients out. If the "
      "file has an error that would prevent the daemon from starting, the daemon keeps its old "
      "settings. With a minor error, such as an invalid site or vip, it loads the file and may run "
-     "without that setting. The command reports the error, and fails unless the error was already "
-     "present before the reload."},
+     "without that setting. In both cases, the command prints the error and fails. If the daemon "
+     "was already running with the same minor error, the command only warns."},
     {"reinit",
      "Replaces the data of a replica with a fresh copy. Use it when `list` reports that the "
      "replica cannot follow the primary, or when its files are damaged.",
@@ -224,8 +225,8 @@ static const struct help {
      "first. Until the copy is complete, the replica cannot serve reads or take over."},
     {"ok-to-stop",
      "Checks whether it is safe to stop this node, or MEMBER, now. It is safe if the other nodes "
-     "keep a majority and a primary, commits can continue, the node is not needed for a second "
-     "copy of new commits, and the WAL archive will have no gap. The command then exits with "
+     "keep a majority and a primary, commits can continue, new commits do not depend on this node "
+     "for their second copy, and the WAL archive will have no gap. The command then exits with "
      "status 0. Otherwise it prints the reason and exits with status 1. " DEFER_ABOUT,
      {"ok-to-stop", "ok-to-stop --wait --timeout 120"},
      "None. However, the answer assumes that no other node stops, so check and stop one node at a "
@@ -243,12 +244,12 @@ static const struct help {
      "A cluster with fewer members tolerates fewer failures. With only two, there is no automatic "
      "failover. A removed node still has the cluster's passwords."},
     {"recover",
-     "Use this as a last resort, when the cluster has no quorum because a majority of the nodes "
-     "is permanently lost. Run it on the surviving node with the newest data, which `list` shows. "
+     "Use this as a last resort, when the cluster has no quorum because a majority of the nodes is "
+     "permanently lost. Run it on the surviving node with the newest data, which `list` shows. "
      "That node becomes the primary. The command refuses if it knows that another node served as "
-     "the primary later, and so has newer data. If no surviving node has a Raft store, or if a "
-     "machine is missing when a new cluster first starts, the nodes wait for the missing ones. In "
-     "that case, run it with --new-cluster on one of the waiting nodes.",
+     "the primary later, and so has newer data. Nodes without a Raft store wait for all other "
+     "nodes before they form a cluster. If no surviving node has a store, or a machine is missing "
+     "at a new cluster's first start, run the command with --new-cluster on a waiting node.",
      {"recover", "recover --new-cluster"},
      "Commits that existed only on the lost nodes are lost. If those nodes are still running, for "
      "example behind a network partition, you may end up with two primaries. Make sure that they "
@@ -259,8 +260,8 @@ static const struct help {
      "remove one node from a cluster, use `member remove` instead.",
      {"remove ha"},
      "The cluster's configuration and history are deleted; save them first with `state dump`. Run "
-     "the command on every node before you start any daemon, or the old cluster may overwrite "
-     "this node's data."},
+     "the command on every node before you start any daemon. Otherwise the remaining nodes "
+     "continue as the old cluster, and may overwrite this node's data."},
     {"pause",
      "Puts the cluster in maintenance mode, in which pgbaton does not automatically start, stop "
      "or promote PostgreSQL. Use it when you need to manage PostgreSQL manually.",
@@ -281,10 +282,10 @@ static const struct help {
      "The second site receives the PostgreSQL passwords and the secret of the certificate "
      "authority."},
     {"admit",
-     "Adds a rule to pg_hba on all nodes, in the position where it takes effect, or removes one. "
-     "NET is a network such as 10.1.0.0/24, or samenet for the networks of the nodes. Without "
-     "options, NET gets a copy of each client rule for samenet. With --reject and a role or a "
-     "database, omit NET to reject all addresses.",
+     "Adds or removes a pg_hba rule on all nodes. A new rule is placed so that earlier rules do "
+     "not hide it. NET is a network such as 10.1.0.0/24, or samenet for the networks of the nodes. "
+     "Without options, clients in NET get the same access as those in samenet. To reject a role or "
+     "a database from all addresses, use --reject and omit NET.",
      {"admit 10.1.0.0/24", "admit --role app --database shop 10.1.0.0/24",
       "admit --reject --role intern"},
      "Every machine in an allowed network can try to log in. Existing sessions stay connected "

@@ -89,8 +89,8 @@
     X("log.file_size", "LOG_FILE_SIZE", BYTES, log.file_size_bytes, "0..", "25000000", NULL,       \
       RELOAD, "The log file is rotated before it exceeds this size. 0 disables rotation.")         \
     X("log.file_num", "LOG_FILE_NUM", COUNT, log.file_num, "0..", "4", NULL, RELOAD,               \
-      "The number of rotated log files to keep. If you specify more than 1000, 1000 larger files " \
-      "are kept instead.")                                                                         \
+      "The number of rotated log files to keep. Above 1000, only 1000 files are kept, and each "   \
+      "grows larger to make up for it.")                                                           \
     X("log.loggers", "LOG_LOGGERS", MAP, root, "", NULL, "{urllib3: WARNING}", IGNORED,            \
       "It applies only to Python's loggers.")                                                      \
     X("log.deduplicate_heartbeat_logs", "LOG_DEDUPLICATE_HEARTBEAT_LOGS", BOOL, root, "", "false", \
@@ -123,8 +123,8 @@
       RESTART, "The CA certificates used to verify client certificates.")                          \
     X("restapi.ciphers", "RESTAPI_CIPHERS", TEXT, restapi.ciphers, "", NULL,                       \
       "SECURE128:-VERS-ALL:+VERS-TLS1.3", RESTART,                                                 \
-      "The GnuTLS priority string for HTTPS. An OpenSSL cipher list is treated as TLS 1.2 or "     \
-      "later with strong ciphers.")                                                                \
+      "The GnuTLS priority string for HTTPS. If you specify an OpenSSL cipher list instead, the "  \
+      "API ignores it and uses TLS 1.2 or later with strong ciphers.")                             \
     X("restapi.verify_client", "RESTAPI_VERIFY_CLIENT", CHOICE, restapi.verify_client,             \
       "none|optional|required", "none", NULL, RESTART,                                             \
       "With optional, requests that make changes require a client certificate. With required, "    \
@@ -231,8 +231,9 @@
     X("bootstrap.dcs", "", MAP, bootstrap.dcs, "", NULL, NULL, BOOTSTRAP,                          \
       "The initial cluster-wide settings. To change them later, use pgbatonctl edit-config.")      \
     X("bootstrap.method", "", TEXT, bootstrap.method, "", "initdb", NULL, BOOTSTRAP,               \
-      "How the first data directory is created: initdb, or the name of a section under bootstrap " \
-      "that has a command to restore a backup, and recovery_conf.")                                \
+      "How the first data directory is created: initdb, or the name of a section under "           \
+      "bootstrap. In that section, command restores a backup, and recovery_conf holds the "        \
+      "recovery settings.")                                                                        \
     X("bootstrap.initdb", "", ANY, bootstrap.initdb, "", NULL,                                     \
       "[{encoding: UTF8}, data-checksums]", BOOTSTRAP,                                             \
       "Options for initdb: a list of flags and {option: value} entries, or a map of options. By "  \
@@ -248,8 +249,8 @@
       "scram-sha-256\"]",                                                                          \
       BOOTSTRAP,                                                                                   \
       "Rules to add at the top of the pg_hba.conf that initdb creates. In a standby cluster, "     \
-      "only reject rules and the rules for the nodes' own logins are placed before the rules of "  \
-      "the source cluster.")                                                                       \
+      "reject rules and rules for the nodes' own logins go above the source cluster's rules, and " \
+      "the rest go below.")                                                                        \
     X("bootstrap.users", "", MAP, bootstrap.users, "", NULL,                                       \
       "{app: {password: secret, options: [createdb]}}", BOOTSTRAP,                                 \
       "Roles to create in a new cluster. Each role name maps to a password and to options of "     \
@@ -260,8 +261,8 @@
     X("bootstrap.post_init", "", COMMAND, bootstrap.post_init, "", NULL,                           \
       "/usr/local/bin/first.sh", BOOTSTRAP, "The old name of bootstrap.post_bootstrap.")           \
     X("tags", "", MAP, tags.all, "", NULL, NULL, RELOAD,                                           \
-      "The properties of this node. Custom tags are also displayed, and can be used in tag_ "      \
-      "filters.")                                                                                  \
+      "The properties of this node. You can add your own tags, which are displayed too. Health "   \
+      "checks can filter on them with ?tag_NAME=VALUE.")                                           \
     X("tags.nofailover", "", BOOL, tags.nofailover, "", "false", NULL, RELOAD,                     \
       "This node is never promoted automatically.")                                                \
     X("tags.failover_priority", "", COUNT, tags.failover_priority, "", "1", NULL, RELOAD,          \
@@ -296,8 +297,8 @@
       "is up, at most once an hour.")                                                              \
     X("vip_tickle", "VIP_TICKLE", BOOL, vip_tickle, "", "true", NULL, RELOAD,                      \
       "The node that takes over the VIP resets the client connections to the old primary, which "  \
-      "would otherwise hang. With false, this node neither resets connections nor reports its "    \
-      "own.")                                                                                      \
+      "would otherwise hang. With false, this node neither resets connections nor tells the "      \
+      "other nodes which ones to reset.")                                                          \
     X("vip_hold_logins", "VIP_HOLD_LOGINS", BOOL, vip_hold_logins, "", "true", NULL, RELOAD,       \
       "During a switchover or restart of this primary, new connections to the VIP wait up to 10 "  \
       "seconds for the next primary. With false, they are refused.")                               \
@@ -320,12 +321,13 @@
       "Which requests from other machines the API accepts without TLS: all, only health checks "   \
       "and /patroni, or none.")                                                                    \
     X("on_event", "ON_EVENT", COMMAND, on_event, "", NULL, "/usr/local/bin/notify.sh", RELOAD,     \
-      "A command to run after each change of the primary or of the verdict. It receives JSON on "  \
-      "standard input. Set it on every node; only one of them runs it.")                           \
+      "A command to run when the primary changes, or the cluster's health verdict (ok, warning "   \
+      "or wrong) does. It receives JSON on standard input. Set it on every node; only one of "     \
+      "them runs it.")                                                                             \
     X("on_event_delay", "ON_EVENT_DELAY", SECONDS, on_event_delay_ms, "1..86400", "30", NULL,      \
       RELOAD,                                                                                      \
-      "on_event runs for a change of the verdict only if the verdict has not changed back within " \
-      "this time.")                                                                                \
+      "How long on_event waits after the health verdict changes. If the verdict changes back "     \
+      "within this time, on_event does not run.")                                                  \
     X("on_event_risk_delay", "ON_EVENT_RISK_DELAY", SECONDS, on_event_risk_delay_ms, "0..604800",  \
       "0", NULL, RELOAD,                                                                           \
       "on_event also runs when a pause or replication lag has made failover impossible for this "  \
@@ -339,8 +341,9 @@
       RESTART, "The port of PgBouncer.")                                                           \
     X("pgbouncer.username", "PGBOUNCER_USERNAME", TEXT, pgbouncer.username, "", "pgbouncer", NULL, \
       RESTART,                                                                                     \
-      "A user in PgBouncer's admin_users. The default user can connect through a Unix socket "     \
-      "without a password if PgBouncer runs as the same operating system user as PostgreSQL.")     \
+      "A user in PgBouncer's admin_users. The default, pgbouncer, can connect through a Unix "     \
+      "socket without a password if PgBouncer runs as the same operating system user as "          \
+      "PostgreSQL.")                                                                               \
     X("pgbouncer.password", "PGBOUNCER_PASSWORD", SECRET, pgbouncer.password, "", NULL, "secret",  \
       RESTART, "The password of that user.")                                                       \
     X("pgbouncer.pause_timeout", "PGBOUNCER_PAUSE_TIMEOUT", SECONDS, pgbouncer.pause_timeout_ms,   \
@@ -357,9 +360,9 @@
       "default is all databases, with no further options.")                                        \
     X("pgbouncer.kill_on_failover", "PGBOUNCER_KILL_ON_FAILOVER", BOOL,                            \
       pgbouncer.kill_on_failover, "", "false", NULL, RELOAD,                                       \
-      "If connections to a failed primary fill a pool and PgBouncer cannot close them "            \
-      "individually (before 1.24), the daemon disconnects all clients of that database, "          \
-      "including idle ones. With true, the daemon also resumes all paused databases each time it " \
+      "PgBouncer before 1.24 cannot close individual connections to a failed primary. With true, " \
+      "if those connections fill a pool, the daemon disconnects all clients of that database, "    \
+      "including idle ones. True also makes the daemon resume all paused databases each time it "  \
       "starts. Requires databases_file.")                                                          \
     X("pgbouncer.hold_after_crash", "PGBOUNCER_HOLD_AFTER_CRASH", SECONDS,                         \
       pgbouncer.hold_after_crash_ms, "0..60", "0", NULL, RELOAD,                                   \
@@ -377,8 +380,7 @@
     X("watchdog.safety_margin", "", SECONDS, watchdog.safety_margin_ms, "-1..3600", "5", NULL,     \
       RELOAD,                                                                                      \
       "The watchdog fires this long before ttl expires; with -1, after half of ttl. However, it "  \
-      "is a last resort, and never fires before the guard has had 99 % of ttl to stop "            \
-      "PostgreSQL.")                                                                               \
+      "always waits at least 99 % of ttl, so that the guard can stop PostgreSQL first.")           \
     X("watchdog.driver", "", CHOICE, watchdog.driver, "default|testing", "default", NULL, RELOAD,  \
       "With testing, the device is a FIFO instead of a real watchdog.")                            \
     X("guard.program", "GUARD_PROGRAM", TEXT, guard.program, "", NULL,                             \
@@ -388,7 +390,7 @@
     X("guard.kill_budget", "GUARD_KILL_BUDGET", SECONDS, guard.kill_budget_ms, "0.01..60", NULL,   \
       "0.3", RELOAD,                                                                               \
       "If the leader lease is not renewed, PostgreSQL is stopped this long before the lease "      \
-      "expires. At most a quarter of ttl is used. The default is derived from ttl.")
+      "expires. The value is capped at a quarter of ttl. The default is derived from ttl.")
 
 #define KEYS_HBA \
     "[\"local all all peer\", \"host replication replicator 10.0.0.0/24 scram-sha-256\"]"
@@ -446,8 +448,7 @@
     X("pgpass", "POSTGRESQL_PGPASS", TEXT, pgpass, "", NULL,                                      \
       "/var/lib/postgresql/.pgpass_pgbaton", RESTART,                                             \
       "The password file that the daemon writes for the client programs it runs. The default is " \
-      "data_dir with the suffix .pgpass, or pgpass in raft.data_dir if the daemon cannot write "  \
-      "there.")                                                                                   \
+      "<data_dir>.pgpass. If the daemon cannot write there, it uses <raft.data_dir>/pgpass.")     \
     X("environment", "", MAP, environment, "", NULL, "{WALG_S3_PREFIX: \"s3://backups\"}",        \
       RESTART,                                                                                    \
       "Environment variables to set for PostgreSQL, its utilities and your own commands.")        \
@@ -481,8 +482,8 @@
       "The database to which the daemon connects.")                                                \
     X("copy_log", "", BOOL, copy_log, "", "false", NULL, RELOAD,                                   \
       "With true, the daemon gets a copy of PostgreSQL's standard error, and counts the errors "   \
-      "for the verdict. This takes effect at the next start of PostgreSQL. The daemon also sets "  \
-      "log_line_prefix, unless it is in postgresql.parameters.")                                   \
+      "to judge the cluster's health. This takes effect at the next start of PostgreSQL. The "     \
+      "daemon also sets log_line_prefix, unless it is in postgresql.parameters.")                  \
     X("use_unix_socket", "", BOOL, use_unix_socket, "", "false", NULL, RELOAD,                     \
       "The connection string passed to your own commands uses the Unix socket instead of the TCP " \
       "address.")                                                                                  \
@@ -505,7 +506,7 @@
     X("remove_data_directory_on_missing_wal", "", BOOL, remove_data_directory_on_missing_wal, "",  \
       "true", NULL, RELOAD,                                                                        \
       "A replica is cloned again if it needs WAL that the primary has removed, or if its files "   \
-      "are damaged. The primary has all the data of such a replica.")                              \
+      "are damaged. No data is lost, because the primary has it all.")                             \
     X("lost_wal_keep_size", "", BYTES, lost_wal_keep_size, "0..", "256MB", NULL, RELOAD,           \
       "Before a node is rewound or cloned, WAL that exists only on that node is copied to "        \
       "<data_dir>.lost. Old copies are removed when the total exceeds this size. `pgbatonctl "     \
@@ -596,8 +597,8 @@
       "can. With false, a replica takes over if that loses no data.")                              \
     X("end_blocking_sessions", "", BOOL, end_blocking_sessions, "", "true", NULL, RELOAD,          \
       "Allows the daemon to terminate user sessions that block all logins, or that block replay "  \
-      "on a replica. With false, they are only reported in list, as superuser sessions always "    \
-      "are. A session that blocks a change of primary is always terminated.")                      \
+      "on a replica. With false, `list` only reports them. Superuser sessions are only reported "  \
+      "either way. However, any session that blocks a change of primary is terminated.")           \
     X("primary_probe_timeout", "", SECONDS, primary_probe_timeout_ms, "0..86400", "30", NULL,      \
       RELOAD,                                                                                      \
       "A primary that is running but accepts no logins or commits is replaced after this time. A " \
@@ -611,15 +612,15 @@
     X("prewarm_timeout", "", SECONDS, prewarm_timeout_ms, "0..3600", "30", NULL, RELOAD,           \
       "Before a switchover, the candidate spends up to this long loading the blocks that the "     \
       "primary has cached. Clients are served during this time. 0 disables prewarming. If you do " \
-      "not set it, prewarming takes at most 8 s for POST /switchover, and 3 s when the daemon is " \
-      "stopped.")                                                                                  \
+      "not set it, prewarming takes at most 8 s for POST /switchover, and 3 s for the switchover " \
+      "when you stop the primary's daemon.")                                                       \
     X("hand_over_archiving", "", BOOL, hand_over_archiving, "", "false", NULL, RELOAD,             \
       "With true, a switchover, restart or reboot does not wait for your own archive_command, "    \
       "and the next primary archives the remaining WAL. It is not needed with the archive "        \
       "command of auto_backup.")                                                                   \
     X("accept_findings", "", WORDS, accept_findings, "", NULL, "[fsync_off@n3]", RELOAD,           \
-      "Findings that you accept, and that are therefore reported as notes. Each entry is a code, " \
-      "optionally followed by @MEMBER, :SUBJECT, or both.")                                        \
+      "Findings (problems that `list` or `check` reports) to downgrade to notes. Each entry is a " \
+      "finding's code, optionally followed by @MEMBER, :SUBJECT, or both.")                        \
     X("pgbouncer_nodes", "", WORDS, pgbouncer_nodes, "", NULL, "[n1, n2]", RELOAD,                 \
       "The nodes on which `pgbouncer enable` was run. While the list is not empty, the primary "   \
       "maintains the role that PgBouncer uses to look up passwords. An empty list drops that "     \
@@ -665,11 +666,11 @@
       "derived, unless you set them. A node with less memory uses lower values. `pgbatonctl "      \
       "tune` sets it.")                                                                            \
     X("tuned_for.processors", "", COUNT, tuned_processors, "1..", NULL, "4", RELOAD,               \
-      "The number of processors from which the parallel worker settings are derived, in the same " \
-      "way.")                                                                                      \
+      "The number of processors from which the parallel worker settings are derived, unless you "  \
+      "set them. It works like tuned_for.memory.")                                                 \
     X("tuned_for.measured.memory", "", BYTES, measured_memory_bytes, "1..", NULL, "8GB", RELOAD,   \
-      "The memory that `pgbatonctl tune` last measured. If tuned_for.memory is lower than this, "  \
-      "tune leaves it unchanged.")                                                                 \
+      "The memory that `pgbatonctl tune` last measured. If you set tuned_for.memory lower than "   \
+      "this, tune keeps your value.")                                                              \
     X("tuned_for.measured.processors", "", COUNT, measured_processors, "1..", NULL, "4", RELOAD,   \
       "The same as tuned_for.measured.memory, for tuned_for.processors.")                          \
     X("pause", "", BOOL, pause, "", "false", NULL, RELOAD,                                         \
@@ -683,8 +684,9 @@
     X("pgbaton_operation.back", "", TEXT, operation.back, "", NULL, "restore --undo", RELOAD,      \
       "The pgbatonctl arguments that undo that command.")                                          \
     X("member_slots_ttl", "", SECONDS, member_slots_ttl_ms, "0..31536000", "30min", NULL, RELOAD,  \
-      "How long the slot of an absent member is kept. It also applies to an unknown slot without " \
-      "a consumer, and to the copy of an ordinary logical slot without a consumer.")               \
+      "How long the slot of an absent member is kept. The same limit applies to unused slots "     \
+      "that pgbaton does not know, and to the replicas' copies of an unused ordinary logical "     \
+      "slot (not a failover slot, and not in slots).")                                             \
     X("slots", "", MAP, slots, "", NULL, "{archive: {type: physical}}", RELOAD,                    \
       "Permanent replication slots, at most 256. They are kept on every node, so that a consumer " \
       "or subscriber can continue on the next primary.")                                           \
@@ -724,8 +726,8 @@
       "set, the retention settings in pgbackrest.conf apply.")                                     \
     X("auto_backup.keep_days", "", COUNT, backup.keep_days, "0..36500", "0", NULL, RELOAD,         \
       "Keeps enough backups to restore to any time within this many days, even if that takes "     \
-      "more full backups than auto_backup.keep. The extra backups expire early if their volume "   \
-      "is nearly full. `setup` and `backup enable` set 7.")                                        \
+      "more full backups than auto_backup.keep. The extra backups expire early if the "            \
+      "repository's disk is nearly full. `setup` and `backup enable` set this to 7.")              \
     X("auto_backup.every", "", SECONDS, backup.every_ms, "10..31536000", "24h", NULL, RELOAD,      \
       "The interval between backups.")                                                             \
     X("auto_backup.at", "", TEXT, backup.at, "", "02:00", NULL, RELOAD,                            \
