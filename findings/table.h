@@ -68,7 +68,7 @@ ROW(MEMBER_JOINING, MEMBER, WARNING, STATE,
     "if this persists, check its log")
 ROW(MEMBER_UNNAMED, MEMBER, WARNING, STATE,
     "joined the cluster, but never reported its name",
-    "start its daemon, or remove the member by this address")
+    "start its daemon, or remove the member, with its address in place of a name")
 ROW(STORE_LOST, MEMBER, WARNING, STATE,
     "its Raft store was emptied or is outdated, so it is waiting for a majority to readmit it", "")
 ROW(DATA_OF_OTHER_CLUSTER, MEMBER, WARNING, STATE,
@@ -88,23 +88,26 @@ ROW(VERSION_TOO_OLD, MEMBER, WARNING, 0,
     "runs pgbaton {version}, but the other nodes require {previous_release} or later",
     "stop its service, install the version that the other nodes run, and start the service again")
 ROW(UPGRADE_AWAITS_MEMBER, MEMBER, NOTE, 0,
-    "it last ran an older version, so features that require this version on all members are "
-    "disabled",
+    "it last ran an older version of pgbaton, so features that require the newer version on all "
+    "members are disabled",
     "upgrade and start that node, or if it is permanently gone, run " CTL("member remove {name}"))
 
 TOPIC(DATA, "The data directory")
 ROW(PRIMARY_LOST_WAL, DATA, WRONG, 0,
-    "it lost WAL, for example through pg_resetwal or a revert to an old copy, and may be missing "
-    "commits that \"{replica}\" has",
-    CTL("failover --candidate {replica}") " recovers them, but discards everything written since "
-    "{time}; to keep this primary's data instead, run " CTL("reinit") " for each replica")
+    "it is the primary, but it lost WAL (for example through pg_resetwal or a revert to an old "
+    "copy), and may be missing commits that \"{replica}\" has",
+    "to recover those commits, run " CTL("failover --candidate {replica}") ", which discards "
+    "everything written since {time}. To keep this primary's data instead, run " CTL("reinit")
+    " for each replica")
 ROW(KEEPS_LOST_WAL, DATA, WARNING, STATE,
     "it is not following the primary, because the primary lost WAL that may exist only on this "
     "replica",
-    "fail over to a replica that has this WAL, or discard its commits with " CTL("reinit"))
+    "to keep the commits in that WAL, fail over to a replica that has it; to discard them, run "
+    CTL("reinit"))
 ROW(WROTE_AFTER_LOSS, DATA, WARNING, STATE,
-    "it is not following the primary, because its data comes from a primary that had lost WAL",
-    "copy any rows that you need from it, and then run " CTL("reinit"))
+    "it is not following the primary, because its data comes from an earlier primary that had lost "
+    "WAL",
+    "copy any rows that you need from this node, and then run " CTL("reinit"))
 ROW(DATA_BROKEN, DATA, WARNING, STATE, "its data directory cannot be used: {why};", "{advice}")
 ROW(WAL_RESET, DATA, WARNING, STATE,
     "pg_resetwal was run on it, so it cannot follow the primary",
@@ -117,12 +120,13 @@ ROW(DATA_TORN, DATA, WARNING, STATE,
     "fail over to it only if no other node has the data")
 ROW(WAL_LOST, DATA, WARNING, STATE,
     "has less WAL than it had before, so its disk lost writes or was reverted to an old copy",
-    "start the nodes that may have this WAL")
+    "start the nodes that may have the missing WAL")
 ROW(DATA_FAULT, DATA, WARNING, STATE, "{why_the_data_are_broken}", "")
 ROW(CLONE_HELD_BACK, DATA, WARNING, 0, "{why_no_clone_begins}", "")
 ROW(CLONE_SOURCE_DAMAGED, DATA, WARNING, 0,
     "its last clone failed, because \"{*node}\" has a damaged page in {file}",
-    "if that node is the primary, run " CTL("switchover") "; then rebuild it with " CTL("reinit"))
+    "if that node is the primary, run " CTL("switchover") "; then rebuild \"{node}\" with "
+    CTL("reinit"))
 ROW(WAL_FORKED, DATA, WARNING, 0,
     "it has WAL that no other node has, for example from a manual promotion, so it cannot take "
     "over;",
@@ -130,9 +134,9 @@ ROW(WAL_FORKED, DATA, WARNING, 0,
     "take over")
 ROW(ROWS_IN_DOUBT, DATA, WARNING, WRONG_ROWS,
     "it may have incorrect rows (case {*number}), because {why}",
-    "if the primary has the correct rows, run " CTL("reinit") " for this node; if this is the "
-    "primary, switch over first; if you trust these rows, add rows_in_doubt:{number} to "
-    "accept_findings")
+    "if this node is the primary, switch over first; then, if the primary has the correct rows, "
+    "run " CTL("reinit") " for this node. If you trust this node's rows instead, add "
+    "rows_in_doubt:{number} to accept_findings")
 ROW(FILE_UNREADABLE, DATA, WARNING, 0,
     "PostgreSQL cannot read \"{*file}\" in its data directory, so clones and rewinds fail",
     "move that file out of the data directory, or change its owner")
@@ -232,8 +236,9 @@ ROW(BACKUP_TEST_REFUSED, RESTORE, NOTE, 0,
 ROW(BACKUP_TEST_OVERDUE, RESTORE, WARNING, 0,
     "every scheduled restore test since {time} was refused, so there is no evidence that a "
     "restore works",
-    "if the volume is too small, specify another one with --scratch, or disable the timers and "
-    "run " CTL("backup test --stanza NAME") " on a machine outside the cluster")
+    "if the volume that the test restores to is too small, specify another one with --scratch, or "
+    "disable the timers and run " CTL("backup test --stanza NAME") " on a machine outside the "
+    "cluster")
 ROW(BACKUP_TEST_UNREADABLE, RESTORE, NOTE, 0,
     "the result of its last restore test cannot be read" PRIVATE("{error}"),
     "run " CTL("backup test") " there again")
@@ -245,7 +250,7 @@ ROW(STOPPED_IN_PAUSE, PAUSE, WARNING, STATE,
 ROW(PROMOTED_BY_HAND, PAUSE, WARNING, STATE,
     "its PostgreSQL is not running; a replica was promoted manually, and " CTL("resume --force")
     " discards what was written to that replica",
-    "copy the data directory of \"{replica}\" first")
+    "before you resume, copy the data directory of \"{replica}\", the promoted replica")
 ROW(PRIMARY_RECOVERY_PAUSED, PAUSE, WARNING, STATE,
     "it is the primary, but its recovery is paused, possibly at the recovery target",
     "if the data is correct, run `SELECT pg_wal_replay_resume()` there")
@@ -266,8 +271,8 @@ ROW(WAL_END_UNKNOWN, REPLICATION, WARNING, STATE,
 ROW(DELAY_STOPS_READS, REPLICATION, NOTE, 0,
     "recovery_min_apply_delay is set, so it fails the /replica health check and gets no reads "
     "from a load balancer",
-    "to let it serve reads, run " CTL("settings set tags.noloadbalance=false") " there; to clear "
-    "this note instead, set the tag to true")
+    "to let it serve reads, run " CTL("settings set tags.noloadbalance=false") " there; to keep "
+    "reads away from it and clear this note, set that tag to true")
 ROW(REPLAY_PAUSED, REPLICATION, WARNING, STATE,
     "its replay is paused", "run `SELECT pg_wal_replay_resume()` there")
 ROW(REPLAY_PAUSED_BY_HAND, REPLICATION, WARNING, STATE,
@@ -321,28 +326,29 @@ TOPIC(COMMITS, "Synchronous commits")
 ROW(COMMITS_WAIT, COMMITS, WARNING, OUTAGE,
     WORDS_COMMITS_WAIT ", because {standbys_lack_wal_or_are_behind}", "{repair_or_wait}")
 ROW(COMMITS_WAIT_FOR_NAMED, COMMITS, WARNING, OUTAGE,
-    WORDS_COMMITS_WAIT ", because too few standbys of synchronous_standby_names in "
-    "postgresql.parameters are receiving WAL",
+    WORDS_COMMITS_WAIT ", because too few standbys listed in synchronous_standby_names (in "
+    "postgresql.parameters) are receiving WAL",
     "fix those standbys, or change the parameter")
 ROW(SYNC_NAMES_UNWRITTEN, COMMITS, WARNING, 0, "{why_the_names_cannot_be_written}", "")
 ROW(CONFIRMATION_FORGED, COMMITS, WARNING, 0,
-    "commits may be lost: a program that uses a node's application_name confirmed WAL that was "
-    "not written yet",
-    "terminate that program, then restart PostgreSQL")
+    "commits may be lost: a replication client used a replica's application_name to pose as that "
+    "replica, and confirmed WAL that this primary had not written yet",
+    "terminate that client, then restart PostgreSQL")
 ROW(STRANGER_CONFIRMS, COMMITS, WARNING, 0,
-    "commits may be lost: an unknown client confirms them under a node's application_name",
+    "commits may be lost: an unknown client confirms them in place of a replica, by using that "
+    "replica's application_name",
     "terminate or rename the connection \"{*name}\" from {address}")
 ROW(COMMITS_WAIT_FOR_DISK, COMMITS, WARNING, 0,
     "commits may be waiting for a replica that is gone, because the disk of the data directory is "
     "failing or hung",
     "fix that disk")
 ROW(SYNC_NEEDS_CHECKPOINT, COMMITS, WARNING, 0,
-    "commits might not wait for any replica until a checkpoint completes, so there is no "
+    "until a checkpoint completes, commits might not wait for any replica, so there is no "
     "automatic failover",
     "if this persists, check the checkpointer process")
 ROW(NAMED_STANDBY_SILENT, COMMITS, WARNING, 0,
-    "commits are waiting for a standby of synchronous_standby_names in postgresql.parameters that "
-    "does not confirm them",
+    "commits are waiting for a standby that is listed in synchronous_standby_names (in "
+    "postgresql.parameters), but does not confirm them",
     "{repair_or_wait}")
 ROW(WAL_SENDER_HANGS, COMMITS, WARNING, 0,
     "commits are waiting for a hung WAL sender",
@@ -356,12 +362,12 @@ ROW(CHECKPOINTER_HANGS, COMMITS, WARNING, 0,
 ROW(COMMITS_WAIT_FOR_REPLAY, COMMITS, WARNING, 0,
     "commits with synchronous_commit = remote_apply are waiting for replay on the synchronous "
     "standbys",
-    "on those standbys, resume replay, remove the delay, or cancel the blocking query; after a "
-    "bulk write, wait; synchronous_commit: on also ends the wait, but reads on the replicas may "
-    "then miss commits")
+    "on those standbys, resume replay, remove the apply delay, or cancel the blocking query; after "
+    "a bulk write, wait. Setting synchronous_commit to on also ends the wait, but reads on the "
+    "replicas may then miss commits")
 ROW(CONFIRMS_TWICE, COMMITS, WARNING, 0,
-    "a replica that has just rebooted may confirm a commit twice, which leaves the commit on too "
-    "few nodes",
+    "a replica that has just rebooted may count as two synchronous standbys, which leaves a commit "
+    "on too few nodes",
     "set postgresql.use_slots: true")
 
 TOPIC(LOCKS, "Sessions that block a node")
@@ -399,7 +405,8 @@ ROW(CLIENTS_KEPT_OUT, LOGIN, WARNING, SHUTS_OUT | RANKS_LAST,
     "the daemon's log shows the pid")
 ROW(PROCESSES_USED_UP, LOGIN, WARNING, SHUTS_OUT | RANKS_LAST,
     "clients cannot log in: PostgreSQL cannot start any more processes;",
-    "terminate sessions; raise TasksMax of the service only if the cause is not a lack of memory")
+    "terminate sessions; rule out a lack of memory before you raise TasksMax of the systemd "
+    "service")
 ROW(DAEMON_LOCKED_OUT, LOGIN, WARNING, 0,
     "the daemon could not log in again: {why};", "{advice}")
 ROW(NO_SUPERUSER, LOGIN, WARNING, 0,
@@ -510,12 +517,12 @@ ROW(WAL_OUTRUNS_ARCHIVE, OVERFLOW, WARNING, 0,
 ROW(DOWN_MEMBER_KEEPS_WAL, OVERFLOW, WARNING, 0,
     "WAL is filling the disk, because the slot \"{*slot}\" retains it for a member that is down "
     "or cannot stream",
-    "fix or remove that member; if that member's disk is full, or auto_backup.allow_gap is on, "
-    "the daemon drops the WAL at the last moment (unless the cluster is paused), and the member "
+    "fix or remove that member. If that member's disk is full or auto_backup.allow_gap is on, the "
+    "daemon drops the WAL just before this disk fills, unless the cluster is paused. The member "
     "must then be cloned")
 ROW(SLOT_KEEPS_WAITING_WAL, OVERFLOW, WARNING, 0,
-    "WAL will soon fill the disk, and a gap in the archive would free no space, because the slot "
-    "\"{*slot}\" also retains that WAL",
+    "unarchived WAL will soon fill the disk, and allowing a gap in the archive would free no "
+    "space, because the slot \"{*slot}\" also retains that WAL",
     "start the slot's consumer, drop the slot, or set max_slot_wal_keep_size")
 
 TOPIC(FULL_WAL, "A disk that is full of WAL")
@@ -593,8 +600,8 @@ ROW(BACKUP_FULL_OVERDUE, BACKUP, WARNING, 0,
     "if the cluster is paused, resume it; if your own timer keeps pgBackRest busy, run it less "
     "often")
 ROW(ARCHIVE_OVERDUE, BACKUP, WARNING, 0,
-    "WAL has been waiting to be archived for 15 minutes, so it is filling the disk and cannot be "
-    "restored",
+    "WAL has been waiting to be archived for 15 minutes, so it is filling the disk and is not "
+    "available for a restore",
     "if the repository works and is only slow, set archive-async in pgbackrest.conf")
 ROW(BACKUP_CIPHER_MISSING, BACKUP, WARNING, 0,
     "{*repository} stores backups and WAL unencrypted, although {other} is encrypted",
@@ -646,16 +653,18 @@ ROW(SLOT_WAITS, SLOTS, WARNING, 0,
 ROW(SLOT_LOST_IN_FAILOVER, SLOTS, WARNING, 0,
     "the logical slot \"{*slot}\" did not survive a failover: any subscriber that used it misses "
     "changes, unless you switch over to a replica that has a ready copy;",
-    "see \"A logical slot is lost\"")
+    "see \"A logical slot is lost\" in docs/troubleshooting.md")
 ROW(SLOT_LOST_WAL, SLOTS, WARNING, 0,
-    "the logical slot \"{*slot}\" has lost its WAL", "see \"A logical slot is lost\"")
+    "the logical slot \"{*slot}\" has lost its WAL",
+    "see \"A logical slot is lost\" in docs/troubleshooting.md")
 ROW(SUBSCRIBER_AHEAD, SLOTS, WARNING, 0,
-    "the subscriber of the logical slot \"{*slot}\" was too far ahead at a failover, and is "
-    "missing changes",
-    "see \"A logical slot is lost\"")
+    "the subscriber of the logical slot \"{*slot}\" was too far ahead of the new primary at a "
+    "failover, and is missing changes",
+    "see \"A logical slot is lost\" in docs/troubleshooting.md")
 ROW(SUBSCRIBERS_MAY_LACK, SLOTS, WARNING, 0,
-    "logical subscribers may miss the first commits of epoch {*epoch}, because \"{former}\" may "
-    "have sent them more WAL than the failover skipped",
+    "logical subscribers may miss the first commits after a failover (epoch {*epoch}), because the "
+    "former primary \"{former}\" may have sent them WAL beyond the point where the new primary "
+    "continued",
     "start that node; if this persists, compare the subscribers' tables, and add "
     "subscribers_may_lack:{epoch} to accept_findings")
 ROW(SLOT_DIFFERS, SLOTS, WARNING, 0,
@@ -691,9 +700,9 @@ ROW(SLOT_ONLY_ON_REPLICA, SLOTS, WARNING, 0,
     "the primary is missing the logical slot \"{*slot}\"",
     "to recover the slot, switch over to this replica; its copy is dropped after member_slots_ttl")
 ROW(SLOT_ONLY_IN_SITE, SLOTS, WARNING, 0,
-    "it may have the only copy of the logical slot \"{*slot}\", which retains WAL: unless "
-    "{upstream} also has the slot, the subscriber can continue only after this node is promoted; "
-    "the copy is dropped after member_slots_ttl", "")
+    "it may have the only copy of the logical slot \"{*slot}\". Unless {upstream} also has the "
+    "slot, the subscriber can continue only after this node is promoted. The copy retains WAL, and "
+    "is dropped after member_slots_ttl", "")
 
 TOPIC(DURABILITY, "What a failover or a power cut would lose")
 ROW(FSYNC_OFF, DURABILITY, WARNING, 0,
@@ -708,9 +717,9 @@ ROW(SYNC_COMMIT_OFF, DURABILITY, WARNING, 0,
     "despite synchronous_mode",
     "set synchronous_commit to on")
 ROW(STANDBY_NAME_TWICE, DURABILITY, WARNING, 0,
-    "two machines are streaming under the name \"{*name}\", so it is not used as a synchronous "
+    "two machines are streaming under the name \"{*name}\", so neither is used as a synchronous "
     "standby",
-    "rename the cloned machine, or the node of the other cluster")
+    "rename the one that is a cloned machine or belongs to another cluster")
 ROW(SYNC_MODE_ONLY_IN_FILE, DURABILITY, WARNING, 0,
     "synchronous_mode in its settings file has no effect, because bootstrap.dcs applies only to a "
     "new cluster",
@@ -723,7 +732,7 @@ ROW(NO_SYNC_REPLICA, DURABILITY, WARNING, 0,
     "if this node fails, there is no automatic failover; if this persists, fix a replica, or "
     "check the tags nosync and sync_priority")
 ROW(PAUSED_REPLICA_AWAITED, DURABILITY, WARNING, 0,
-    "{*replica} cannot connect while its replay is paused",
+    "replay is paused on {*replica}, so that replica cannot connect to this primary",
     "run SELECT pg_wal_replay_resume() on {replica}")
 ROW(SYNC_NOT_YET, DURABILITY, WARNING, 0,
     "synchronous_mode does not protect all commits yet: a failover may lose commits until the "
@@ -733,8 +742,8 @@ ROW(TOO_FEW_SYNC_REPLICAS, DURABILITY, WARNING, 0,
     "fix or add a replica without the tags nosync and replicatefrom{with_little_lag}, or lower "
     "synchronous_node_count")
 ROW(SOME_COMMITS_ASYNC, DURABILITY, WARNING, 0,
-    "a role, database or subscription has a lower synchronous_commit (or settings too long to "
-    "check), so a failover takes longer and may lose its commits",
+    "a role, database or subscription lowers synchronous_commit (or has settings that are too long "
+    "to check), so a failover takes longer and may lose its commits",
     "to find that setting, run \\drds and \\dRs+ in psql")
 ROW(PRIMARY_ALONE, DURABILITY, WARNING, 0,
     "it is running alone, so no other node can take over",
@@ -746,13 +755,13 @@ ROW(ONLY_VOTE, DURABILITY, WARNING, 0,
 ROW(SLOT_NOT_COPIED, DURABILITY, WARNING, 0,
     "a failover would lose the logical slot \"{*slot}\"",
     "a new slot is copied to the replicas after a minute; for an older slot, the log shows why it "
-    "is not copied; drop the slot if it is unused, because it retains WAL, or add it to `slots` "
-    "or to ignore_slots")
+    "is not copied. If the slot is unused, drop it, because it retains WAL; otherwise add it to "
+    "`slots` or to ignore_slots")
 ROW(SLOT_COPY_UNREADY, DURABILITY, WARNING, 0,
     "a failover to it would lose a logical slot, because its copy is not ready yet", "{advice}")
 ROW(CANNOT_REWIND, DURABILITY, WARNING, 0,
     "after a failover it cannot be rewound",
-    "enable full_page_writes and wal_log_hints, or remove_data_directory_on_rewind_failure")
+    "enable full_page_writes and wal_log_hints, or enable remove_data_directory_on_rewind_failure")
 
 TOPIC(EFFECTS, "Problems that affect clients")
 ROW(CLIENTS_BLOCKED, EFFECTS, WARNING, OUTAGE | RISK,
@@ -784,21 +793,20 @@ ROW(LOCK_WAITS, EFFECTS, WARNING, RISK,
     "locks behind {blocker}",
     "{advice_that_fits_the_blocker}")
 ROW(LOG_NOT_READ, EFFECTS, NOTE, RISK,
-    "the verdict cannot detect refused logins or error codes, because the daemon cannot read "
+    "health monitoring cannot detect refused logins or error codes, because the daemon cannot read "
     "PostgreSQL's log",
     "set postgresql.copy_log to true with " CTL("edit-config") ", and restart PostgreSQL; with "
     "logging_collector, add csvlog to log_destination instead")
 ROW(LOG_NOT_COUNTABLE, EFFECTS, NOTE, RISK,
-    "the verdict cannot detect refused logins or error codes, because PostgreSQL's log does not "
-    "contain the required information",
-    "log_line_prefix needs %e, %p, %u and %d, each with some text after it, log_destination needs "
-    "stderr, and log_min_messages must include errors; with logging_collector, csvlog needs no "
-    "prefix")
+    "health monitoring cannot detect refused logins or error codes, because PostgreSQL's log does "
+    "not contain the required information",
+    "log_line_prefix needs %e, %p, %u and %d, each with some text after it; log_destination needs "
+    "stderr; log_min_messages must include errors. With logging_collector, csvlog needs no prefix")
 
 TOPIC(CLIENTS, "Problems that affect clients")
 ROW(ALL_LOGINS_FAIL, CLIENTS, WARNING, SHUTS_OUT | RANKS_LAST | RISK, "{why_every_login_fails}", "")
 ROW(READ_ONLY_BY_ALTER_SYSTEM, CLIENTS, WARNING, SHUTS_OUT | RANKS_LAST,
-    "clients cannot write while this node is the primary",
+    "clients cannot write while this node is the primary, because ALTER SYSTEM made it read-only",
     "run ALTER SYSTEM RESET default_transaction_read_only there, and reload")
 ROW(READ_ONLY_BY_FILE, CLIENTS, WARNING, SHUTS_OUT | RISK,
     "clients cannot write, because {*file} sets default_transaction_read_only",
@@ -890,8 +898,8 @@ ROW(HBA_EDITED, BY_HAND, NOTE, 0,
     "discard the edit, delete the file and run " CTL("reload {member}"))
 ROW(OWN_HBA_EDITED, BY_HAND, NOTE, 0,
     "its pg_hba.conf was edited manually, and on this node the edit overrides postgresql.pg_hba",
-    "make the same change in postgresql.pg_hba of its settings file, or in the list for its role; "
-    "to discard the edit, delete pg_hba.conf and run " CTL("reload {member}"))
+    "make the same change in postgresql.pg_hba of its settings file (or in its role's list, such "
+    "as pg_hba_replica); to discard the edit, delete pg_hba.conf and run " CTL("reload {member}"))
 ROW(HBA_EDIT_SET_ASIDE, BY_HAND, WARNING, 0,
     "manually added lines in its pg_hba.conf were commented out and have no effect; comments in "
     "the file explain why",

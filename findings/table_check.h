@@ -19,9 +19,9 @@ SHARED(WRAPAROUND_NEAR, DATABASES, WARNING, WRONG, "database", 0,
 SHARED(PAGES_DAMAGED, DATABASES, WARNING, WRONG, "database", WRONG_ROWS,
     "the database \"{*database}\"{more} has damaged pages",
     "find them in PostgreSQL's log, and check the disk; if this node is the primary, run "
-    CTL("switchover") "; run " CTL("reinit") " for this node once another node reads those tables "
-    "without an error; if the pages were repaired, run SELECT pg_stat_reset() in that database on "
-    "this node, or add pages_damaged to accept_findings")
+    CTL("switchover") ". Once another node reads those tables without an error, run "
+    CTL("reinit") " for this node. If the pages were repaired instead, run SELECT pg_stat_reset() "
+    "in that database on this node, or add pages_damaged to accept_findings")
 SHARED(COLLATION_CHANGED, DATABASES, NOTE, WRONG, "database", 0,
     "the database \"{*database}\"{more} was created with a different version of the C library or "
     "ICU, so its indexes on text may miss rows",
@@ -94,11 +94,11 @@ SHARED(STRICT_MODE_IN_VAIN, LAYOUT, NOTE, WARNING, "synchronous", 0,
     CTL("edit-config -s synchronous_mode=quorum"))
 SHARED(SYNC_COUNT_LOW, LAYOUT, NOTE, WARNING, "synchronous", 0,
     "if the primary and {count} of the replicas fail at the same time, automatic failover may be "
-    "impossible, because commits wait for only {count}",
+    "impossible, because commits wait for only {count} of the replicas",
     CTL("edit-config -s synchronous_node_count={better}"))
 SHARED(SITE_MISSING, LAYOUT, NOTE, WARNING, "site", 0,
-    "{*member} has no site although other members have one, so the forecast assumes that it "
-    "survives the loss of any site",
+    "{*member} has no site although other members have one, so the failover forecast assumes that "
+    "it survives the loss of any site",
     "set `site` in its settings, and run " CTL("reload"))
 SHARED(DAEMON_VERSIONS_DIFFER, LAYOUT, NOTE, WARNING, "version", 0,
     PRODUCT_NAME " versions differ: {versions};",
@@ -179,7 +179,7 @@ ROW(PARTNERS_UNLISTED, CHECK_CLUSTER, WARNING, 0,
     "run " CTL("settings set raft.partner_addrs='{other_members}'") " here")
 ROW(VOTES_GIVEN_UP, CHECK_CLUSTER, WARNING, 0,
     "the cluster has only {votes} of the 3 votes that a failover needs",
-    "start the daemons that are stopped, and they get their votes back")
+    "start the daemons that are stopped, so that they become voters again")
 ROW(VOTERS_SILENT, CHECK_CLUSTER, WARNING, 0,
     "the cluster has {votes} voters, but only {answers} of them respond, and a majority is "
     "{majority}", "")
@@ -209,9 +209,9 @@ ROW(FINDINGS_LEFT_OUT, CHECK_CLUSTER, NOTE, 0,
     "shown",
     "fix the findings shown, and check again")
 ROW(SUSPENSION_NEEDS_RESTART, CHECK_CLUSTER, NOTE, 0,
-    "not in effect until PostgreSQL is restarted, which is not urgent. Until then, if this node "
-    "is the primary and has no majority for one ttl, PostgreSQL is stopped and all sessions are "
-    "terminated", "")
+    "PostgreSQL cannot be suspended (frozen) to wait for a majority until it is restarted, which "
+    "is not urgent. Until then, if this node is the primary and has no majority for one ttl, "
+    "PostgreSQL is stopped and all sessions are terminated", "")
 ROW(TICKLE_MISSING, CHECK_CLUSTER, NOTE, 0,
     "{why}, so if the primary loses power or its network link, sessions that are waiting for a "
     "response may hang until the client's keepalive times out, by default after two hours", "")
@@ -252,8 +252,9 @@ ROW(ADDRESS_CHANGED_OR_FORWARDED, CHECK_HERE, WARNING, 0,
     "raft.moved_addrs, follow \"New addresses\" in docs/membership.md")
 ROW(PARTNER_MAY_HAVE_MOVED, CHECK_HERE, WRONG, 0,
     "{*address} cannot be reached: {why}",
-    "if that node has a new address too, keep raft.partner_addrs and follow \"New addresses\" in "
-    "docs/membership.md. Otherwise start that machine, or open this port in the firewalls")
+    "this machine seems to have a new address. If that node also has one, do not edit "
+    "raft.partner_addrs, but follow \"New addresses\" in docs/membership.md. Otherwise start that "
+    "node's machine, or open this port in the firewalls")
 ROW(HOST_UNKNOWN, CHECK_HERE, WRONG, 0,
     "{*setting}: this machine cannot resolve the host name \"{host}\"",
     "specify an IP address, or add the name to /etc/hosts on all nodes")
@@ -331,8 +332,8 @@ ROW(POSTGRESQL_SERVICE_ENABLED, CHECK_HERE, WARNING, 0,
     "PostgreSQL's own service also starts at boot, and may take the port",
     "`systemctl disable {service}`")
 ROW(SAMENET_MOVED, CHECK_HERE, NOTE, 0,
-    "samenet in pg_hba means the networks of these nodes, so it does not admit clients in the "
-    "network of {other_cluster}",
+    "samenet in pg_hba matches only the networks of this cluster's nodes, so it does not admit "
+    "clients in the network of {other_cluster}",
     "to allow those clients, run " CTL("admit NET") " on a node, with their network as NET")
 ROW(HAPROXY_LACKS_NODE, CHECK_HERE, WRONG, 0,
     "its configuration here does not list this node, so clients could not reach this node as the "
@@ -383,9 +384,9 @@ ROW(POOLER_PORT_CLOSED, CHECK_HERE, WARNING, 0,
     "the port reopens automatically when PgBouncer reaches the leader, whose address it gets from "
     "this node's daemon. On a node that has left the cluster, run " CTL("pgbouncer disable"))
 ROW(POOLER_UNWATCHED, CHECK_HERE, NOTE, 0,
-    "at {*host}: its watcher is not running, so its port is not closed or reopened automatically. "
-    "While this node's daemon is down, a change of primary leaves its clients with a read-only "
-    "server",
+    "at {*host}: its watcher, the process that closes and reopens its port automatically, is not "
+    "running. While this node's daemon is down, a change of primary leaves its clients with a "
+    "read-only server",
     CTL("pgbouncer enable") " starts the watcher without disconnecting any session")
 ROW(POOLER_BY_HAND, CHECK_HERE, NOTE, 0,
     "at {*host}: it was set up manually, so its port is not closed automatically. While this "

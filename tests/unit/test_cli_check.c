@@ -330,7 +330,7 @@ static void test_votes_of_nodes_that_were_stopped_come_back_with_them(void **sta
         fixture, "{\"members\": [{\"name\": \"n1\", \"voter\": true}, {\"name\": \"n2\"}]}", NULL,
         NULL);
     check_cluster(&fixture->check, cluster, members, 2, 2, "n1");
-    assert_non_null(strstr(print(fixture), "they get their votes back"));
+    assert_non_null(strstr(print(fixture), "they become voters again"));
     assert_null(strstr(print(fixture), "witness"));
 }
 

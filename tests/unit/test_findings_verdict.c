@@ -258,7 +258,7 @@ static void test_commits_that_wait_for_a_paused_replica_name_it(void **state)
     lab_node(lab, 2)->pg.gets_no_wal = lab_node(lab, 2)->pg.facts.replay_paused = true;
     findings_add(reported(1), FINDING_COMMITS_WAIT, "too few standbys get WAL", "repair them");
     expect(1, "commits_wait paused_replica_awaited", VERDICT_WRONG);
-    assert_true(says(1, "n2 cannot connect while its replay is paused"));
+    assert_true(says(1, "replay is paused on n2, so that replica cannot connect"));
     assert_null(strstr(view.members[0].problem, "repair"));
 }
 

@@ -281,7 +281,8 @@ static void test_a_member_without_a_name_can_be_removed(void **state)
     assert_string_equal(view.members[0].member.name, "10.0.0.4:2222");
     assert_string_equal(
         view.members[0].problem, "joined the cluster, but never reported its name: start its "
-                                 "daemon, or remove the member by this address");
+                                 "daemon, or remove the member, with its address in place of a "
+                                 "name");
     remove.node = view.members[0].id;
     lab_ask(lab, 1, &remove);
     assert_int_equal(lab_node(lab, 1)->update.remove_member, 4);

@@ -2055,7 +2055,7 @@ static void test_people_read_when_commits_are_less_safe_than_the_settings_say(vo
     assert_primary_says("");
     lab_node(lab, 1)->pg.facts.commits_alone = true;
     lab_node(lab, 1)->pg.facts.checkpoint_stuck = true; /* Any user can cause this. */
-    assert_primary_says("a role, database or subscription has a lower synchronous_commit");
+    assert_primary_says("a role, database or subscription lowers synchronous_commit");
     lab->dynamic.sync_node_count = 3;
     configure();
     assert_primary_says("only 2 of the 3 replicas");

@@ -124,9 +124,9 @@ def test_a_process_that_hangs_on_the_only_replica_with_all_commits_is_killed(lab
 
 def test_two_confirmations_without_slots_are_told_as_unsafe(lab):
     lab.patch_config({"synchronous_node_count": 2, "postgresql": {"use_slots": False}})
-    lab.wait_for(lambda: "may confirm a commit twice" in lab.ctl("list").stdout, "a warning")
+    lab.wait_for(lambda: "count as two synchronous" in lab.ctl("list").stdout, "a warning")
     lab.patch_config({"synchronous_node_count": None, "postgresql": {"use_slots": True}})
-    lab.wait_for(lambda: "a commit twice" not in lab.ctl("list").stdout, "no warning")
+    lab.wait_for(lambda: "count as two" not in lab.ctl("list").stdout, "no warning")
 
 
 def test_commits_that_wait_for_a_checkpointer_are_told(lab):
@@ -542,12 +542,12 @@ def test_a_forged_confirmation_is_told_until_postgresql_has_forgotten_it(lab):
         stream.send_feedback(write_lsn=1 << 50, flush_lsn=1 << 50, force=True)
         confirmed = "SELECT 1 FROM pg_stat_replication WHERE flush_lsn > pg_current_wal_lsn()"
         lab.wait_for(lambda: lab.sql(primary, confirmed), "the confirmation")
-        lab.wait_for(lambda: says("was not written yet"), "a warning")
+        lab.wait_for(lambda: says("had not written yet"), "a warning")
     lab.wait_for(lambda: not lab.sql(primary, confirmed), "the end of the connection")
-    lab.wait_while(lambda: says("was not written yet"), 2, "the warning stays")
+    lab.wait_while(lambda: says("had not written yet"), 2, "the warning stays")
     lab.ctl("restart", "demo", primary, "--force")
     lab.wait_until_healthy()
-    assert not says("was not written yet")
+    assert not says("had not written yet")
 
 
 def warns_of_option(lab):
