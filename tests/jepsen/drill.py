@@ -251,6 +251,12 @@ def note_reports(lab, notes):
             notes.add("lost", "daemon", value=xids, on=report["member"], **facts)
 
 
+def has_no_request(lab):
+    primary = lab.primary()
+    state = lab.state(primary) if primary else None
+    return state is not None and state["request"] is None
+
+
 def episode(lab, rng, notes, kinds):
     """Faults, in a third of all cases more before all is well again, and the way back."""
     primary = lab.wait_for_primary()
@@ -265,6 +271,8 @@ def episode(lab, rng, notes, kinds):
         lab.start()
         chosen, _ = hit(lab, rng, notes, more)
     lab.recover()
+    # A switchover can wait for a long time, and would then be blamed on the next fault.
+    lab.wait_for(lambda: has_no_request(lab) and lab.is_healthy(), "the end of the switchover")
     lab.wait_for(lab.all_vote, "a vote for every node")
     if lab.off:
         wait_for_a_commit(lab)
