@@ -312,7 +312,13 @@ void candidates_find_asked(
     const struct ha *ha, enum choose_moment moment, const struct cluster_request *request,
     struct choose_input *input)
 {
+    const struct ha_status *primary = ha_known_status(ha, ha->cluster.last.node);
+
     candidates_begin(ha, moment, input);
+    if (moment == CHOOSE_STOPPED && primary != NULL && request != NULL &&
+        request->kind == CLUSTER_REQUEST_SWITCHOVER) {
+        input->prepared = primary->successor;
+    }
     if (request != NULL && request->to != 0) {
         candidates_add(ha, input, request->to); /* It may be no member any more. */
         return;

@@ -90,6 +90,10 @@ static enum choose_why_not judge_standby(
         return CHOOSE_OTHER_LINE;
     }
     if (input->moment == CHOOSE_STOPPED) {
+        if (input->prepared != 0 && candidate->node != input->prepared &&
+            lacks_read_slots(candidate)) {
+            return CHOOSE_NO_SLOTS;
+        }
         return lag > 0 ? CHOOSE_INCOMPLETE : CHOOSE_ELIGIBLE;
     }
     if (!candidate->streaming) {

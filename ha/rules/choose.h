@@ -125,6 +125,9 @@ struct choose_input {
     /* The node that an operator has named in a failover; 0: none. It wins if it can take over,
      * even if it is tagged nofailover, and after a revocation even if it lacks WAL. */
     uint64_t named;
+    /* STOPPED: the node that the primary prepared for a switchover; 0: none. Only its copies of
+     * logical slots were compared, so any other node must report usable ones. */
+    uint64_t prepared;
     uint64_t last_marker;       /* Marker and newest known position of the last primary: the */
     uint64_t last_lsn;          /* reference of the lag; 0: unknown. */
     uint64_t maximum_lag_bytes; /* UINT64_MAX: no limit. */

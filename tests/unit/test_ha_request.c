@@ -498,6 +498,40 @@ static void test_a_switchover_ends_with_a_candidate_that_is_stopped(void **state
     check_end(7, "\"n3\" is being stopped");
 }
 
+static bool primary_is_stopping(const struct lab *any)
+{
+    return any->nodes[0].pg.action.kind == PG_ACTION_STOP;
+}
+
+/* The primary chooses n2, which is lost when the stop can no longer be cancelled. */
+static void lose_the_prepared_node(void)
+{
+    lab_node(lab, 1)->pg.stop_ms = 500;
+    lab_run(lab, TTL_MS);
+    ask_switchover(7, 0, 0);
+    lab_until(lab, primary_is_stopping, TTL_MS);
+    assert_int_equal(lab_node(lab, 1)->ha->grant.successor, 2);
+    (void)lab_stop(lab, "2");
+    lab_run(lab, 1500);
+}
+
+static void test_a_switchover_that_loses_its_prepared_node_goes_to_another_one(void **state)
+{
+    (void)state;
+    lose_the_prepared_node();
+    assert_int_equal(lab_primary(lab), 3);
+}
+
+static void test_a_switchover_that_loses_its_prepared_node_loses_no_logical_slot(void **state)
+{
+    (void)state;
+    lose_copies();
+    lose_the_prepared_node();
+    assert_int_equal(lab_primary(lab), 1);
+    assert_int_equal(cluster_outcome(lab_cluster(lab), 7)->code, 503);
+    expect_part(cluster_outcome(lab_cluster(lab), 7)->text, "copy of a logical slot");
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -520,6 +554,8 @@ int main(void)
         TEST(test_a_switchover_that_is_scheduled_outlasts_a_shutdown),
         TEST(test_a_switchover_ends_with_a_candidate_that_is_lost),
         TEST(test_a_switchover_ends_with_a_candidate_that_is_stopped),
+        TEST(test_a_switchover_that_loses_its_prepared_node_goes_to_another_one),
+        TEST(test_a_switchover_that_loses_its_prepared_node_loses_no_logical_slot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
