@@ -118,8 +118,8 @@ static const struct help {
      "read it.",
      {"support", "support --no-logs --output /tmp/ha.txt"},
      "SQL statements, DETAIL lines and quoted values are removed from the logs, unless you specify "
-     "--full-logs. Names in double quotes are kept. Review the file before you send it. The "
-     "command changes nothing in the cluster."},
+     "--full-logs. Names in double quotes are kept, and so are the details of FATAL and PANIC "
+     "messages. Review the file before you send it. The command changes nothing in the cluster."},
     {"dsn",
      "Prints the host and port of the primary, or of another member, as a connection string for "
      "psql or a script. For an application, use --via or --all, which print a string that still "

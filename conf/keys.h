@@ -750,7 +750,7 @@
     X("auto_backup.allow_gap", "", BOOL, backup.allow_gap, "", "false", NULL, RELOAD,              \
       "If unarchived WAL is about to fill the disk, pgbaton drops it to keep the database "        \
       "running. You cannot restore to a time between that point and the next backup. `setup` "     \
-      "sets this.")                                                                                \
+      "sets this to true when it configures backups.")                                             \
     X("auto_backup.offsite_every", "", SECONDS, backup.offsite_every_ms, "0..31536000", "0", NULL, \
       RELOAD,                                                                                      \
       "The interval between backups to each additional repository in pgbackrest.conf, such as "    \

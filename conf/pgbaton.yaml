@@ -41,7 +41,7 @@ log:
   #mode: 0644
   # The log file is rotated before it exceeds this size. 0 disables rotation. (0..; default 25000000; reload)
   #file_size: 25000000
-  # The number of rotated log files to keep. If you specify more than 1000, 1000 larger files are kept instead. (0..; default 4; reload)
+  # The number of rotated log files to keep. Above 1000, only 1000 files are kept, and each grows larger to make up for it. (0..; default 4; reload)
   #file_num: 4
   # It applies only to Python's loggers. (no effect)
   #loggers: {urllib3: WARNING}
@@ -70,7 +70,7 @@ restapi:
   #keyfile_password: secret
   # The CA certificates used to verify client certificates. (restart)
   #cafile: /etc/pgbaton/ca.crt
-  # The GnuTLS priority string for HTTPS. An OpenSSL cipher list is treated as TLS 1.2 or later with strong ciphers. (restart)
+  # The GnuTLS priority string for HTTPS. If you specify an OpenSSL cipher list instead, the API ignores it and uses TLS 1.2 or later with strong ciphers. (restart)
   #ciphers: SECURE128:-VERS-ALL:+VERS-TLS1.3
   # With optional, requests that make changes require a client certificate. With required, all requests do. (none|optional|required; default none; restart)
   #verify_client: none
@@ -172,7 +172,7 @@ bootstrap:
     #master_start_timeout: 300
     # With true, a primary whose PostgreSQL has crashed always restarts on the same node, if it can. With false, a replica takes over if that loses no data. (default false; reload)
     #keep_primary_after_crash: false
-    # Allows the daemon to terminate user sessions that block all logins, or that block replay on a replica. With false, they are only reported in list, as superuser sessions always are. A session that blocks a change of primary is always terminated. (default true; reload)
+    # Allows the daemon to terminate user sessions that block all logins, or that block replay on a replica. With false, `list` only reports them. Superuser sessions are only reported either way. However, any session that blocks a change of primary is terminated. (default true; reload)
     #end_blocking_sessions: true
     # A primary that is running but accepts no logins or commits is replaced after this time. A replica that refuses all logins for this long returns 503, and is restarted if its shared memory was deleted. 0 disables all of this. (0..86400; default 30; reload)
     #primary_probe_timeout: 30
@@ -180,11 +180,11 @@ bootstrap:
     #primary_stop_timeout: 0
     # The old name of primary_stop_timeout. (0..86400; reload)
     #master_stop_timeout: 0
-    # Before a switchover, the candidate spends up to this long loading the blocks that the primary has cached. Clients are served during this time. 0 disables prewarming. If you do not set it, prewarming takes at most 8 s for POST /switchover, and 3 s when the daemon is stopped. (0..3600; default 30; reload)
+    # Before a switchover, the candidate spends up to this long loading the blocks that the primary has cached. Clients are served during this time. 0 disables prewarming. If you do not set it, prewarming takes at most 8 s for POST /switchover, and 3 s for the switchover when you stop the primary's daemon. (0..3600; default 30; reload)
     #prewarm_timeout: 30
     # With true, a switchover, restart or reboot does not wait for your own archive_command, and the next primary archives the remaining WAL. It is not needed with the archive command of auto_backup. (default false; reload)
     #hand_over_archiving: false
-    # Findings that you accept, and that are therefore reported as notes. Each entry is a code, optionally followed by @MEMBER, :SUBJECT, or both. (reload)
+    # Findings (problems that `list` or `check` reports) to downgrade to notes. Each entry is a finding's code, optionally followed by @MEMBER, :SUBJECT, or both. (reload)
     #accept_findings: [fsync_off@n3]
     # The nodes on which `pgbouncer enable` was run. While the list is not empty, the primary maintains the role that PgBouncer uses to look up passwords. An empty list drops that role. (reload)
     #pgbouncer_nodes: [n1, n2]
@@ -213,10 +213,10 @@ bootstrap:
     tuned_for:
       # The amount of memory from which shared_buffers, work_mem and similar parameters are derived, unless you set them. A node with less memory uses lower values. `pgbatonctl tune` sets it. (67108864..; reload)
       #memory: 8GB
-      # The number of processors from which the parallel worker settings are derived, in the same way. (1..; reload)
+      # The number of processors from which the parallel worker settings are derived, unless you set them. It works like tuned_for.memory. (1..; reload)
       #processors: 4
       measured:
-        # The memory that `pgbatonctl tune` last measured. If tuned_for.memory is lower than this, tune leaves it unchanged. (1..; reload)
+        # The memory that `pgbatonctl tune` last measured. If you set tuned_for.memory lower than this, tune keeps your value. (1..; reload)
         #memory: 8GB
         # The same as tuned_for.measured.memory, for tuned_for.processors. (1..; reload)
         #processors: 4
@@ -229,7 +229,7 @@ bootstrap:
       #node: n1
       # The pgbatonctl arguments that undo that command. (reload)
       #back: restore --undo
-    # How long the slot of an absent member is kept. It also applies to an unknown slot without a consumer, and to the copy of an ordinary logical slot without a consumer. (0..31536000; default 30min; reload)
+    # How long the slot of an absent member is kept. The same limit applies to unused slots that pgbaton does not know, and to the replicas' copies of an unused ordinary logical slot (not a failover slot, and not in slots). (0..31536000; default 30min; reload)
     #member_slots_ttl: 30min
     # Permanent replication slots, at most 256. They are kept on every node, so that a consumer or subscriber can continue on the next primary. (reload)
     #slots: {archive: {type: physical}}
@@ -261,7 +261,7 @@ bootstrap:
       #directory: /srv/backup
       # The number of full backups to keep, together with all later backups and WAL. If it is not set, the retention settings in pgbackrest.conf apply. (1..9999999; reload)
       #keep: 2
-      # Keeps enough backups to restore to any time within this many days, even if that takes more full backups than auto_backup.keep. The extra backups expire early if their volume is nearly full. `setup` and `backup enable` set 7. (0..36500; default 0; reload)
+      # Keeps enough backups to restore to any time within this many days, even if that takes more full backups than auto_backup.keep. The extra backups expire early if the repository's disk is nearly full. `setup` and `backup enable` set this to 7. (0..36500; default 0; reload)
       #keep_days: 0
       # The interval between backups. (10..31536000; default 24h; reload)
       #every: 24h
@@ -275,7 +275,7 @@ bootstrap:
       #verify: false
       # Backups use zstd compression and half of the processors, up to four. Your own pgBackRest options take precedence. `setup` and `backup enable` set this for a new stanza. (default false; reload)
       #fast: false
-      # If unarchived WAL is about to fill the disk, pgbaton drops it to keep the database running. You cannot restore to a time between that point and the next backup. `setup` sets this. (default false; reload)
+      # If unarchived WAL is about to fill the disk, pgbaton drops it to keep the database running. You cannot restore to a time between that point and the next backup. `setup` sets this to true when it configures backups. (default false; reload)
       #allow_gap: false
       # The interval between backups to each additional repository in pgbackrest.conf, such as repo2. With 0, those repositories receive only WAL. `backup enable repo2` sets 24h. (0..31536000; default 0; reload)
       #offsite_every: 0
@@ -287,13 +287,13 @@ bootstrap:
       #upgraded_from: 7301234567890123456
     # The settings of the postgresql section, for all nodes. Addresses, directories and passwords are ignored here. (reload)
     #postgresql: {use_pg_rewind: true, parameters: {max_connections: 200}}
-  # How the first data directory is created: initdb, or the name of a section under bootstrap that has a command to restore a backup, and recovery_conf. (default initdb; new cluster)
+  # How the first data directory is created: initdb, or the name of a section under bootstrap. In that section, command restores a backup, and recovery_conf holds the recovery settings. (default initdb; new cluster)
   #method: initdb
   # Options for initdb: a list of flags and {option: value} entries, or a map of options. By default, auth-local is peer, auth-host is scram-sha-256, the encoding is UTF8 if the locale allows it, and data checksums are enabled. no-data-checksums disables them in every PostgreSQL version. (new cluster)
   initdb: [{encoding: UTF8}, data-checksums]
   # In PostgreSQL 15 and older, any user can crash all replicas with a logical message of 1 GB. With true, the catalog is changed after initdb to limit messages to 256 MB. (default false; new cluster)
   #limit_logical_messages: false
-  # Rules to add at the top of the pg_hba.conf that initdb creates. In a standby cluster, only reject rules and the rules for the nodes' own logins are placed before the rules of the source cluster. (new cluster)
+  # Rules to add at the top of the pg_hba.conf that initdb creates. In a standby cluster, reject rules and rules for the nodes' own logins go above the source cluster's rules, and the rest go below. (new cluster)
   pg_hba: ["host replication replicator 10.0.0.0/24 scram-sha-256", "host all all 10.0.0.0/24 scram-sha-256"]
   # Roles to create in a new cluster. Each role name maps to a password and to options of CREATE ROLE. (new cluster)
   #users: {app: {password: secret, options: [createdb]}}
@@ -327,7 +327,7 @@ tags:
 #vip_interface: eth0
 # If the VIP's interface on the primary loses its link, switches over to a node whose link is up, at most once an hour. (default false; reload)
 #vip_switchover: false
-# The node that takes over the VIP resets the client connections to the old primary, which would otherwise hang. With false, this node neither resets connections nor reports its own. (default true; reload)
+# The node that takes over the VIP resets the client connections to the old primary, which would otherwise hang. With false, this node neither resets connections nor tells the other nodes which ones to reset. (default true; reload)
 #vip_tickle: true
 # During a switchover or restart of this primary, new connections to the VIP wait up to 10 seconds for the next primary. With false, they are refused. (default true; reload)
 #vip_hold_logins: true
@@ -343,9 +343,9 @@ tls:
   #verify: true
   # Which requests from other machines the API accepts without TLS: all, only health checks and /patroni, or none. (all|health|none; default all; reload)
   #plain_http: all
-# A command to run after each change of the primary or of the verdict. It receives JSON on standard input. Set it on every node; only one of them runs it. (reload)
+# A command to run when the primary changes, or the cluster's health verdict (ok, warning or wrong) does. It receives JSON on standard input. Set it on every node; only one of them runs it. (reload)
 #on_event: /usr/local/bin/notify.sh
-# on_event runs for a change of the verdict only if the verdict has not changed back within this time. (1..86400; default 30; reload)
+# How long on_event waits after the health verdict changes. If the verdict changes back within this time, on_event does not run. (1..86400; default 30; reload)
 #on_event_delay: 30
 # on_event also runs when a pause or replication lag has made failover impossible for this long. 0 disables this. (0..604800; default 0; reload)
 #on_event_risk_delay: 0
@@ -355,7 +355,7 @@ pgbouncer:
   #hosts: [/var/run/postgresql]
   # The port of PgBouncer. (1..65535; default 6432; restart)
   #port: 6432
-  # A user in PgBouncer's admin_users. The default user can connect through a Unix socket without a password if PgBouncer runs as the same operating system user as PostgreSQL. (default pgbouncer; restart)
+  # A user in PgBouncer's admin_users. The default, pgbouncer, can connect through a Unix socket without a password if PgBouncer runs as the same operating system user as PostgreSQL. (default pgbouncer; restart)
   #username: pgbouncer
   # The password of that user. (restart)
   #password: secret
@@ -365,7 +365,7 @@ pgbouncer:
   #databases_file: /var/lib/postgresql/databases.ini
   # The databases to list in that file, with their options other than host and port. The default is all databases, with no further options. (restart)
   #databases: {app: pool_size=50, "*": ""}
-  # If connections to a failed primary fill a pool and PgBouncer cannot close them individually (before 1.24), the daemon disconnects all clients of that database, including idle ones. With true, the daemon also resumes all paused databases each time it starts. Requires databases_file. (default false; reload)
+  # PgBouncer before 1.24 cannot close individual connections to a failed primary. With true, if those connections fill a pool, the daemon disconnects all clients of that database, including idle ones. True also makes the daemon resume all paused databases each time it starts. Requires databases_file. (default false; reload)
   #kill_on_failover: false
   # After the primary fails, clients of this PgBouncer wait up to this long for the next primary. With 0, they get errors until then. (0..60; default 0; reload)
   #hold_after_crash: 0
@@ -377,7 +377,7 @@ watchdog:
   #mode: automatic
   # The path of the watchdog device. (default /dev/watchdog; reload)
   #device: /dev/watchdog
-  # The watchdog fires this long before ttl expires; with -1, after half of ttl. However, it is a last resort, and never fires before the guard has had 99 % of ttl to stop PostgreSQL. (-1..3600; default 5; reload)
+  # The watchdog fires this long before ttl expires; with -1, after half of ttl. However, it always waits at least 99 % of ttl, so that the guard can stop PostgreSQL first. (-1..3600; default 5; reload)
   #safety_margin: 5
   # With testing, the device is a FIFO instead of a real watchdog. (default|testing; default default; reload)
   #driver: default
@@ -385,7 +385,7 @@ watchdog:
 guard:
   # The path of the guard program. By default, the daemon looks in its own directory, then in PATH. (restart)
   #program: /usr/lib/pgbaton/pgbaton-guard
-  # If the leader lease is not renewed, PostgreSQL is stopped this long before the lease expires. At most a quarter of ttl is used. The default is derived from ttl. (0.01..60; reload)
+  # If the leader lease is not renewed, PostgreSQL is stopped this long before the lease expires. The value is capped at a quarter of ttl. The default is derived from ttl. (0.01..60; reload)
   #kill_budget: 0.3
 
 postgresql:
@@ -399,7 +399,7 @@ postgresql:
   data_dir: /var/lib/postgresql/data
   # The directory that contains postgresql.conf. The default is the directory with which PostgreSQL was last started, as in Debian's layout, or else data_dir. (restart)
   #config_dir: /etc/postgresql
-  # The password file that the daemon writes for the client programs it runs. The default is data_dir with the suffix .pgpass, or pgpass in raft.data_dir if the daemon cannot write there. (restart)
+  # The password file that the daemon writes for the client programs it runs. The default is <data_dir>.pgpass. If the daemon cannot write there, it uses <raft.data_dir>/pgpass. (restart)
   #pgpass: /var/lib/postgresql/.pgpass_pgbaton
   # Environment variables to set for PostgreSQL, its utilities and your own commands. (restart)
   #environment: {WALG_S3_PREFIX: "s3://backups"}
@@ -506,7 +506,7 @@ postgresql:
     #pg_rewind: pg_rewind
   # The database to which the daemon connects. (default postgres; reload)
   #database: postgres
-  # With true, the daemon gets a copy of PostgreSQL's standard error, and counts the errors for the verdict. This takes effect at the next start of PostgreSQL. The daemon also sets log_line_prefix, unless it is in postgresql.parameters. (default false; reload)
+  # With true, the daemon gets a copy of PostgreSQL's standard error, and counts the errors to judge the cluster's health. This takes effect at the next start of PostgreSQL. The daemon also sets log_line_prefix, unless it is in postgresql.parameters. (default false; reload)
   #copy_log: false
   # The connection string passed to your own commands uses the Unix socket instead of the TCP address. (default false; reload)
   #use_unix_socket: false
@@ -522,7 +522,7 @@ postgresql:
   #remove_data_directory_on_rewind_failure: false
   # A node whose timeline has diverged is cloned again, even if pg_rewind is disabled or cannot be used. Data that exists only on that node is lost. (default false; reload)
   #remove_data_directory_on_diverged_timelines: false
-  # A replica is cloned again if it needs WAL that the primary has removed, or if its files are damaged. The primary has all the data of such a replica. (default true; reload)
+  # A replica is cloned again if it needs WAL that the primary has removed, or if its files are damaged. No data is lost, because the primary has it all. (default true; reload)
   #remove_data_directory_on_missing_wal: true
   # Before a node is rewound or cloned, WAL that exists only on that node is copied to <data_dir>.lost. Old copies are removed when the total exceeds this size. `pgbatonctl lost` lists the copies. (0..; default 256MB; reload)
   #lost_wal_keep_size: 256MB
