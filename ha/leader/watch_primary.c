@@ -166,7 +166,7 @@ static void break_off(struct ha *ha, const struct ha_stopped *stopped)
     text_init(&text, reason, sizeof reason);
     text_add(
         &text, request_is_due(ha)
-                   ? "aborted, no candidate received all WAL in time"
+                   ? "aborted, no candidate was ready in time"
                    : "restarting PostgreSQL on the same node, because no other node has all WAL");
     if (request_is_due(ha) &&
         request_judge(ha, &ha->cluster.request, why, sizeof why) != CHOOSE_ELIGIBLE) {

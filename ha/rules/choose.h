@@ -126,7 +126,8 @@ struct choose_input {
      * even if it is tagged nofailover, and after a revocation even if it lacks WAL. */
     uint64_t named;
     /* STOPPED: the node that the primary prepared for a switchover; 0: none. Only its copies of
-     * logical slots were compared, so any other node must report usable ones. */
+     * logical slots were compared, so any other node must report usable ones. That includes idle
+     * slots, because a stopped primary cannot tell which ones have a consumer. */
     uint64_t prepared;
     uint64_t last_marker;       /* Marker and newest known position of the last primary: the */
     uint64_t last_lsn;          /* reference of the lag; 0: unknown. */
