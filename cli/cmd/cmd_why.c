@@ -65,8 +65,11 @@ int cmd_why(struct ctl *ctl, int argc, char **argv)
     const bool has_epoch = call.count > 0 && is_number(call.words[call.count - 1]);
     const int names = call.count - (has_epoch ? 1 : 0);
 
-    if (!ctl_call_has(&call, 0, has_epoch ? 2 : 1) || !show_form(format, &form)) {
+    if (!call.ok || !show_form(format, &form)) {
         return ctl_call_usage(&call, usage);
+    }
+    if (names > 1) {
+        return ctl_call_refuse(&call, usage, "specify at most a cluster name and an epoch number");
     }
     if (all && has_epoch) {
         return ctl_call_refuse(&call, usage, "specify either --all or an epoch");

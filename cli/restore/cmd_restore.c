@@ -522,11 +522,12 @@ static const char *find_conflict(const struct request *request)
                    : "--into, --port and --check cannot be used with --list-drops or "
                      "--list-changes";
     }
-    if (request->to == NULL && (request->into != NULL || request->timeline != NULL)) {
-        return "--into and --timeline cannot be used with --undo or --done";
+    if (request->to == NULL && (request->into != NULL || request->timeline != NULL ||
+                                request->port != NULL || request->repository != NULL)) {
+        return "--into, --timeline, --port and --repository cannot be used with --undo or --done";
     }
     if (request->into == NULL && (request->port != NULL || request->repository != NULL)) {
-        return "--port and --repository require --into";
+        return "with --to, --port and --repository require --into";
     }
     return NULL;
 }

@@ -520,7 +520,7 @@ static const char *find_conflict(const struct choice *choice, bool undoes, int a
         return "specify the nodes as arguments, or run the command in a terminal to be prompted";
     }
     if (sources == 0 && (choice->force || choice->checks)) {
-        return "--check and --force apply only to existing data, as with --from-server";
+        return "a new, empty cluster accepts neither --check nor --force";
     }
     return NULL;
 }

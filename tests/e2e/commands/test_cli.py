@@ -274,6 +274,8 @@ def test_bash_completes_what_the_help_names(cluster, words, expected):
     (["restore", "--to", "latest", "--port", "5555"], "--port and --repository require --into"),
     (["setup", "--from-server", "--from-backup", "x"], "specify only one of --from-server"),
     (["edit-config", "--apply", "a", "--replace", "b"], "cannot be used together"),
+    (["restore", "--undo", "--port", "5555"], "cannot be used with --undo"),
+    (["why", "demo", "extra", "3"], "at most a cluster name and an epoch"),
     (["why", "--all", "3"], "either --all or an epoch"),
 ])
 def test_a_mistake_is_answered_with_what_would_be_right(cluster, words, text):
