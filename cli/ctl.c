@@ -398,9 +398,8 @@ static enum status refuse_name(
 {
     if (member_find(cluster, name) != NULL) {
         return ERR(
-            err, INVALID,
-            "\"%s\" is a member, not a cluster; specify the cluster name \"%s\" first", name,
-            scope);
+            err, INVALID, "\"%s\" is a member, but this argument must be the cluster name \"%s\"",
+            name, scope);
     }
     if (strchr(name, '=') != NULL) {
         return ERR(err, INVALID, "\"%s\" is not a cluster; use -s %s", name, name);

@@ -136,7 +136,8 @@ ROW(RESTART_PENDING, OUTLOOK, WARNING, 0,
 
 TOPIC(CHECK_CLUSTER, "Only in `check`: what the nodes answer")
 ROW(NO_NODE_ANSWERS, CHECK_CLUSTER, WRONG, OUTAGE, "{why}", "{advice}")
-ROW(SCOPE_DIFFERS, CHECK_CLUSTER, WRONG, OUTAGE, "{why}", "correct `scope` in the settings")
+ROW(SCOPE_DIFFERS, CHECK_CLUSTER, WRONG, OUTAGE, "{why}",
+    "correct the cluster name in the command, or `scope` in the settings if you specified none")
 ROW(PRIMARY_IMPAIRED, CHECK_CLUSTER, WRONG, OUTAGE,
     "{what_it_does_not_do}",
     "see the line about this member for the reason")

@@ -2,7 +2,8 @@
 # Usage: demo.sh start [OPTION]... | stop | status | kill NODE | start-node NODE
 #
 # A cluster of three nodes on this machine, behind HAProxy, to try things out. It lives in one
-# directory, /var/tmp/pgbaton-demo or $PGBATON_DEMO, and listens on loopback only.
+# directory, /var/tmp/pgbaton-demo or $PGBATON_DEMO, and listens on loopback only. It uses the
+# programs in build/release or $PGBATON_BUILD.
 #
 #   start            builds nothing; makes the settings, starts everything, waits until it works
 #   stop             ends what `start` and its children began, and removes the directory

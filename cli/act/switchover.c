@@ -479,7 +479,10 @@ static int run(struct ctl *ctl, const char *name, struct switchover *change)
     int status;
 
     if (ctl_cluster(ctl, name, &cluster, &err) != STATUS_OK) {
-        return cluster != NULL && name != NULL && member_find(cluster, name) != NULL
+        const struct node *member =
+            cluster == NULL || name == NULL ? NULL : member_find(cluster, name);
+
+        return member != NULL && !member_is_leader(member)
                    ? ctl_error("\"%s\" is a member, not a cluster; use --candidate %s", name, name)
                    : ctl_fail(&err);
     }

@@ -239,7 +239,9 @@ def test_bash_completes_what_the_help_names(cluster, words, expected):
 
 
 @pytest.mark.parametrize("words, text", [
-    (["pause", "n2"], '"n2" is a member, not a cluster; specify the cluster name "demo" first'),
+    (["pause", "n2"], '"n2" is a member, but this argument must be the cluster name "demo"'),
+    (["switchover", "n1", "--force"], "this argument must be the cluster name"),
+    (["check", "prod"], "correct the cluster name in the command"),
     (["edit-config", "ttl=5"], "use -s ttl=5"),
     (["switchover", "demo", "n2", "--force"], "use --candidate n2"),
     (["switchover", "n2", "--force"], "use --candidate n2"),
