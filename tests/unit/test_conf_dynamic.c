@@ -65,7 +65,7 @@ static void test_a_wrong_value_is_an_error_and_its_default(void **state)
         {"slots: {s: {type: logical}}",                      "requires database and plugin"                                    },
         {"slots: {s: {cluster_type: x}}",                    "specify primary or standby"                                      },
         {"ignore_slots: {a: b}",                             "ignore_slots: a map is not valid; specify a list"                },
-        {"ignore_slots: [a]",                                "ignore_slots[0]: text is not valid"                              },
+        {"ignore_slots: [a]",                                "ignore_slots[0]: expected a map with the keys"                   },
         {"{pause: true, standby_cluster: {host: a}}",        "pause: a standby cluster cannot be paused"                       },
         {"standby_cluster: text",                            "standby_cluster: text is not valid; specify a map"               },
         {"postgresql: {use_pg_rewind: x}",                   "postgresql.use_pg_rewind: \"x\""                                 },
