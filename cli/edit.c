@@ -226,14 +226,13 @@ void edit_tell_overruled(const struct node *patch, const struct node *own, struc
     const struct node *parameters = tree_child(postgresql, "parameters");
     const struct node *own_parameters = tree_child(own, "parameters");
 
-    for (const struct node *at = postgresql == NULL ? NULL : postgresql->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(postgresql); at != NULL; at = at->next) {
         if (at != parameters) {
             tell_if_overruled(at, tree_child(own, at->key), out);
         }
     }
-    for (const struct node *at = parameters == NULL ? NULL : parameters->first;
-         at != NULL && own_parameters != NULL; at = at->next) {
+    for (const struct node *at = tree_first_entry(parameters); at != NULL && own_parameters != NULL;
+         at = at->next) {
         if (!pgparams_is_shared(at->key)) {
             tell_if_overruled(at, tree_child_nocase(own_parameters, at->key), out);
         }

@@ -53,25 +53,20 @@ static bool tell_parameter(
     return any;
 }
 
-static const struct node *first_of(const struct node *map)
-{
-    return map != NULL && map->kind == NODE_MAP ? map->first : NULL;
-}
-
 static bool tell_section(
     const struct node *before, const struct node *after, const char *role,
     const struct node *members, struct text *out)
 {
     bool any = false;
 
-    for (const struct node *at = first_of(after); at != NULL; at = at->next) {
+    for (const struct node *at = tree_first_entry(after); at != NULL; at = at->next) {
         const struct node *old = tree_child_nocase(before, at->key);
 
         if (old == NULL || !tree_equal(old, at)) {
             any = tell_parameter(at->key, node_text(at), role, members, out) || any;
         }
     }
-    for (const struct node *at = first_of(before); at != NULL; at = at->next) {
+    for (const struct node *at = tree_first_entry(before); at != NULL; at = at->next) {
         if (tree_child_nocase(after, at->key) == NULL) {
             any = tell_parameter(at->key, NULL, role, members, out) || any;
         }

@@ -394,7 +394,7 @@ static void check_moves(const struct conf *conf, struct problems *problems)
     if (moves != NULL && moves->count > CONF_PARTNERS_MAX) {
         problem_error(problems, moves, "has more than %d nodes", CONF_PARTNERS_MAX);
     }
-    for (const struct node *at = moves == NULL ? NULL : moves->first; at != NULL; at = at->next) {
+    for (const struct node *at = tree_first_entry(moves); at != NULL; at = at->next) {
         struct conf_address address;
 
         if (!value_address(at->key, 0, &address) || node_text(at) == NULL ||
@@ -490,8 +490,7 @@ static void check_raft(
 
 static void check_headers(const struct node *headers, struct problems *problems)
 {
-    for (const struct node *at = headers == NULL ? NULL : headers->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(headers); at != NULL; at = at->next) {
         if (at->kind != NODE_NULL && (at->text == NULL || strpbrk(at->text, "\r\n") != NULL ||
                                       at->key[0] == '\0' || strpbrk(at->key, ": \t\r\n") != NULL)) {
             problem_mistake(
@@ -630,7 +629,7 @@ static void check_users(const struct conf *conf, struct problems *problems)
 {
     const struct node *users = conf->bootstrap.users;
 
-    for (const struct node *at = users == NULL ? NULL : users->first; at != NULL; at = at->next) {
+    for (const struct node *at = tree_first_entry(users); at != NULL; at = at->next) {
         const struct node *options = tree_get(at, "options");
 
         if (at->kind == NODE_NULL) {
@@ -1098,13 +1097,12 @@ static struct node *effective(
     if (section == NULL) {
         return NULL;
     }
-    for (const struct node *at = dynamic == NULL ? NULL : dynamic->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(dynamic); at != NULL; at = at->next) {
         if (!is_local_only(at->key)) {
             tree_put(tree, section, at->key, tree_copy(tree, at));
         }
     }
-    for (const struct node *at = local == NULL ? NULL : local->first; at != NULL; at = at->next) {
+    for (const struct node *at = tree_first_entry(local); at != NULL; at = at->next) {
         /* Slots are kept for each other's sake: one node cannot decide for itself. */
         if (!text_equal(at->key, "use_slots")) {
             put_local(tree, section, at);

@@ -406,7 +406,7 @@ void conf_dynamic_check_slots(const struct conf_dynamic *dynamic, struct problem
 
     for (uint32_t i = 0; i < dynamic->permanent.count; i++) {
         if (dynamic->permanent.items[i].type == CONF_SLOT_LOGICAL &&
-            (level == NULL || !text_equal_nocase(node_text(level), "logical"))) {
+            (node_text(level) == NULL || !text_equal_nocase(node_text(level), "logical"))) {
             problem_mistake(
                 problems, level != NULL ? level : dynamic->root,
                 "the logical slot \"%s\" requires postgresql.parameters.wal_level: logical",

@@ -143,8 +143,7 @@ bool env_is_configuration(const struct env_variable *variable)
 
 void env_check_variables(const struct node *variables, struct problems *problems)
 {
-    for (const struct node *at = variables == NULL ? NULL : variables->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(variables); at != NULL; at = at->next) {
         if (at->key[0] == '\0' || strchr(at->key, '=') != NULL || at->text == NULL) {
             problem_error(problems, at, "is not a valid variable; specify NAME: text");
         } else if (text_starts_with(at->key, PATRONI) || text_starts_with(at->key, PGBATON)) {

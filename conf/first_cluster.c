@@ -45,7 +45,7 @@ static void check_role_names(const struct conf *conf, struct problems *problems)
         check_role_name(
             node, node_text(node) != NULL && node->text[0] != '\0' ? node->text : NULL, problems);
     }
-    for (const struct node *at = users == NULL ? NULL : users->first; at != NULL; at = at->next) {
+    for (const struct node *at = tree_first_entry(users); at != NULL; at = at->next) {
         check_role_name(at, at->key, problems);
     }
 }

@@ -461,8 +461,7 @@ static const struct node *find_for_primary(
 
     for (size_t i = 0; i < ARRAY_SIZE(sections) && found == NULL; i++) {
         /* The last one counts, if upper and lower case make two of them. */
-        for (const struct node *at = sections[i] == NULL ? NULL : sections[i]->first; at != NULL;
-             at = at->next) {
+        for (const struct node *at = tree_first_entry(sections[i]); at != NULL; at = at->next) {
             found = text_equal_nocase(at->key, name) && node_text(at) != NULL ? at : found;
         }
     }
@@ -533,8 +532,7 @@ static void put_before(struct builder *builder, const struct node *node)
 
 static void put_users(struct builder *builder, const struct node *parameters, bool is_role_variant)
 {
-    for (const struct node *at = parameters == NULL ? NULL : parameters->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(parameters); at != NULL; at = at->next) {
         if (!is_users(builder, at, is_role_variant)) {
             continue;
         }
@@ -650,7 +648,7 @@ static void put_recovery_conf(struct builder *builder)
 {
     const struct node *map = builder->input->postgresql->recovery_conf;
 
-    for (const struct node *at = map == NULL ? NULL : map->first; at != NULL; at = at->next) {
+    for (const struct node *at = tree_first_entry(map); at != NULL; at = at->next) {
         if (overrules(at) != NULL || text_equal_nocase(at->key, SYNC_NAMES)) {
             problem_warning(builder->problems, at, "is ignored, because the daemon sets it");
         } else if (why_deadly(at) != NULL) {
@@ -762,8 +760,7 @@ static bool is_sync_setting(const char *name)
 void pgparams_check_names(
     const struct node *parameters, bool for_primary, bool is_synchronous, struct problems *problems)
 {
-    for (const struct node *at = parameters == NULL ? NULL : parameters->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(parameters); at != NULL; at = at->next) {
         const char *why = why_deadly(at);
 
         if (why != NULL) {
@@ -840,8 +837,7 @@ void pgparams_check_change(
     const struct node *parameters, const struct node *before, bool is_common,
     struct problems *problems)
 {
-    for (const struct node *at = parameters == NULL ? NULL : parameters->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(parameters); at != NULL; at = at->next) {
         const struct node *old = tree_child_nocase(before, at->key);
         const struct own *found = overrules(at);
 
@@ -898,8 +894,7 @@ static void warn_of_low(
 
 void pgparams_check(const struct node *parameters, struct problems *problems)
 {
-    for (const struct node *at = parameters == NULL ? NULL : parameters->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(parameters); at != NULL; at = at->next) {
         const struct controlled *rule = find_controlled(at->key);
         int64_t bytes = 0;
 
@@ -951,8 +946,7 @@ void pgparams_check_local(
     const struct node *parameters, const struct node *cluster, bool is_all,
     struct problems *problems)
 {
-    for (const struct node *at = parameters == NULL ? NULL : parameters->first; at != NULL;
-         at = at->next) {
+    for (const struct node *at = tree_first_entry(parameters); at != NULL; at = at->next) {
         if (node_text(at) == NULL) {
             continue;
         }

@@ -281,6 +281,11 @@ const struct node *tree_child(const struct node *map, const char *key)
     return map == NULL || map->index == NULL ? NULL : find(map, key, strlen(key));
 }
 
+const struct node *tree_first_entry(const struct node *map)
+{
+    return map != NULL && map->kind == NODE_MAP ? map->first : NULL;
+}
+
 const struct node *tree_child_nocase(const struct node *map, const char *key)
 {
     const struct node *at = map == NULL ? NULL : map->index;

@@ -113,6 +113,10 @@ const struct node *tree_child_nocase(const struct node *map, const char *key);
 /* The same for a caller that changes the child. */
 struct node *tree_child_mutable(struct node *map, const char *key);
 
+/* The first child of a map. NULL if `map` is NULL or of another kind, so a loop that starts here
+ * sees only nodes that have a key. */
+const struct node *tree_first_entry(const struct node *map);
+
 /* Puts a value at a dotted path and makes the maps that are missing on the way. */
 void tree_put_path(struct tree *tree, struct node *root, const char *path, struct node *child);
 

@@ -166,6 +166,26 @@ static void test_validate_is_false_only_for_errors(void **state)
     assert_true(conf_dynamic_validate(&settings->tree, good, good, &settings->problems));
 }
 
+static void test_a_list_in_the_place_of_parameters_or_their_value_is_refused(void **state)
+{
+    static const char *const cases[][2] = {
+        {"postgresql: {parameters: [{work_mem: 8MB}]}",                                              "postgresql.parameters: "        },
+        {"postgresql: {parameters_replica: [a]}",                                                    "postgresql.parameters_replica: "},
+        {"postgresql: {recovery_conf: [a]}",                                                         "postgresql.recovery_conf: "     },
+        {"{postgresql: {parameters: {wal_level: [logical]}}, slots: {s: {database: d, plugin: p}}}",
+         "wal_level: "                                                                                                                },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct settings *settings = settings_new();
+        const struct node *root = settings_parse(settings, cases[i][0]);
+
+        assert_false(conf_dynamic_validate(&settings->tree, root, NULL, &settings->problems));
+        settings_assert_error(settings, cases[i][1]);
+    }
+}
+
 static void test_a_change_may_bring_no_setting_that_is_unknown(void **state)
 {
     static const struct {
@@ -413,6 +433,7 @@ int main(void)
         cmocka_unit_test(test_what_is_wrong_already_refuses_no_other_change),
         cmocka_unit_test(test_the_first_name_of_slots_that_holds_any_wins),
         cmocka_unit_test(test_an_empty_matcher_takes_any_slot),
+        cmocka_unit_test(test_a_list_in_the_place_of_parameters_or_their_value_is_refused),
         cmocka_unit_test(test_more_slots_than_there_is_room_for_are_refused),
     };
 

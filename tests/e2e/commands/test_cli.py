@@ -1100,6 +1100,13 @@ def test_a_cluster_setting_that_is_rejected_as_a_parameter_gets_the_right_option
     assert "use: -s" not in refused(cluster.ctl("edit-config", "-p", "work_mme=5", "--force"))
 
 
+@pytest.mark.parametrize("setting", ["postgresql=[a]", "postgresql.parameters=[a]"])
+def test_edit_config_lets_the_cluster_reject_a_list_in_the_place_of_a_map(cluster, setting):
+    cluster.answer_all("GET /config", 200, {"ttl": 10})
+    cluster.answer_all("PATCH /config", 400, "a list is not valid")
+    refused(cluster.ctl("edit-config", "-s", setting, "--force"), "a list is not valid")
+
+
 def test_edit_config_shows_and_sends_the_difference(cluster):
     give_config(cluster)
     result = cluster.ctl("edit-config", "-s", "ttl=20", "-p", "work_mem=null",
