@@ -79,7 +79,7 @@ def test_a_wrong_defer_is_refused(lab):
 
 def test_the_help_says_when_work_counts(lab):
     for command in ("switchover", "restart", "ok-to-stop"):
-        assert "has run for a minute" in " ".join(lab.ctl(command, "--help").stdout.split())
+        assert "older than a minute" in " ".join(lab.ctl(command, "--help").stdout.split())
 
 
 @pytest.mark.parametrize("primary, words", [
