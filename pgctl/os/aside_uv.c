@@ -51,14 +51,21 @@ static void on_closed(uv_handle_t *handle)
     finish(aside);
 }
 
+/*
+ * An event may belong to an earlier file with the same number. If libpq closes a socket while a new
+ * child process still shares it, epoll reports that socket until the child has run its exec.
+ */
 static void on_readable(uv_poll_t *poll, int status, int events)
 {
     struct aside *aside = container_of(poll, struct aside, poll);
 
-    (void)status;
     (void)events;
     if (atomic_load(&aside->is_done)) {
         uv_close((uv_handle_t *)poll, on_closed);
+    } else if (status < 0) { /* libuv has stopped the handle. */
+        const int rc = uv_poll_start(poll, UV_READABLE, on_readable);
+
+        ASSERT(rc == 0);
     }
 }
 
