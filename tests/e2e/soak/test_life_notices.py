@@ -15,7 +15,9 @@ def lose_an_archived_segment(life):
 
 
 def test_a_gap_in_the_archive_fails_the_life_even_if_a_backup_follows(life):
-    words = "a gap that starts|the archive does not reach that time"
+    # The daemon may report the gap before the test's own restore reaches it.
+    words = ("a gap that starts|the archive does not reach that time"
+             "|reaches the present.*the archive has a gap after the last backup")
     with pytest.raises(AssertionError, match=words):
         life.live([lose_an_archived_segment, make_a_backup])
 
