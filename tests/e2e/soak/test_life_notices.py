@@ -15,11 +15,12 @@ def lose_an_archived_segment(life):
 
 
 def test_a_gap_in_the_archive_fails_the_life_even_if_a_backup_follows(life):
-    # The daemon may report the gap before the test's own restore reaches it.
-    words = ("a gap that starts|the archive does not reach that time"
-             "|reaches the present.*the archive has a gap after the last backup")
+    words = "a gap that starts|the archive does not reach that time"
+    life.earliest()  # Waits for the first backup.
+    # This does not use live(), because its check would race with the daemon to find the gap.
+    lose_an_archived_segment(life)
     with pytest.raises(AssertionError, match=words):
-        life.live([lose_an_archived_segment, make_a_backup])
+        make_a_backup(life)
 
 
 @pytest.mark.parametrize("moment, right, wrong", [
