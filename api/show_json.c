@@ -490,15 +490,12 @@ static void put_long_work(
     put(item, "long_work", work);
 }
 
-/* True if this replica has no ready copy of a logical slot for which a switchover would wait. */
-static bool lacks_slot_copy(const struct ha_view *view, const struct ha_status *status)
+static void put_risked_slots(json_t *item, const struct pg_slot_names *slots)
 {
-    for (uint32_t i = 0; i < view->member_count; i++) {
-        if (view->members[i].leader && view->members[i].status.slots_idle) {
-            return false;
-        }
+    if (slots->count != 0) {
+        put_text(item, "slots_at_risk", slots->first);
+        put_number(item, "slots_at_risk_count", slots->count);
     }
-    return status->slots_unready && !status->slots_idle;
 }
 
 static json_t *make_member(const struct show *show, const struct ha_member_view *member)
@@ -528,7 +525,8 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     put_altered(item, status->clients.altered);
     put_if(item, "has_failover_slots", status->has_failover_slots);
     put_if(item, "has_consumed_slots", status->slots_consumed);
-    put_if(item, "lacks_slot_copy", !member->leader && lacks_slot_copy(show->view, status));
+    put_if(item, "lacks_slot_copy", !member->leader && status->slots_unready);
+    put_risked_slots(item, &status->risked_slots);
     if (!member->leader && status->upstream != 0) {
         put_upstream(item, show->view, status->upstream);
     }

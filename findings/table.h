@@ -678,12 +678,19 @@ ROW(SUBSCRIBER_WAITS_IN_VAIN, SLOTS, WARNING, 0,
     "the subscriber of the slot \"{*slot}\" is waiting for \"{name}\", which is not a physical "
     "slot here",
     "remove that name from synchronized_standby_slots")
+ROW(SLOT_RESTART_HELD, SLOTS, WARNING, 0,
+    "a failover to it would lose a logical slot: it needs a restart to load its copy, and is not "
+    "restarted automatically while no other replica can take its place",
+    "run `" CTL_NAME " restart {node}` when the cluster can do without it for a moment, or switch "
+    "over to it")
 ROW(SLOT_RESTART_WAITS, SLOTS, WARNING, 0,
     "a failover to it would lose a logical slot: it needs a restart to load its copy of the slot, "
-    "and the restart is waiting for the dump, backup or transaction of process {pid}", "")
+    "and the restart is waiting for the dump, backup or transaction of process {pid}",
+    "wait, or run `" CTL_NAME " restart {node}`, which terminates that process")
 ROW(SLOT_REMOVAL_WAITS, SLOTS, WARNING, 0,
     "it needs a restart to remove its copy of a logical slot, and the restart is waiting for the "
-    "dump, backup or transaction of process {pid}", "")
+    "dump, backup or transaction of process {pid}",
+    "wait, or run `" CTL_NAME " restart {node}`, which terminates that process")
 ROW(SLOT_COPY_FAILS, SLOTS, WARNING, 0,
     "a failover to it would lose the logical slot \"{*slot}\": {why}", "")
 ROW(SLOTS_UNTOLD, SLOTS, WARNING, 0,
@@ -753,10 +760,8 @@ ROW(ONLY_VOTE, DURABILITY, WARNING, 0,
     "takes over if it fails",
     "start the other nodes")
 ROW(SLOT_NOT_COPIED, DURABILITY, WARNING, 0,
-    "a failover would lose the logical slot \"{*slot}\"",
-    "a new slot is copied to the replicas after a minute; for an older slot, the log shows why it "
-    "is not copied. If the slot is unused, drop it, because it retains WAL; otherwise add it to "
-    "`slots` or to ignore_slots")
+    "a failover would lose the logical slot \"{*slot}\", which is not copied because {why}",
+    "change that; if the slot is unused, drop it, and if it may be lost, add it to ignore_slots")
 ROW(SLOT_COPY_UNREADY, DURABILITY, WARNING, 0,
     "a failover to it would lose a logical slot, because its copy is not ready yet", "{advice}")
 ROW(CANNOT_REWIND, DURABILITY, WARNING, 0,

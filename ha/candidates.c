@@ -191,13 +191,6 @@ static bool has_later_timeline(const struct ha *ha, const struct ha_status *stat
            status->position.timeline > old->stopped.end.timeline;
 }
 
-static bool lacks_only_idle_slots(const struct ha *ha, const struct ha_status *status)
-{
-    const struct ha_status *primary = ha_known_status(ha, ha->cluster.served.node);
-
-    return status->slots_idle || (primary != NULL && primary->writable && primary->slots_idle);
-}
-
 /* What the last primary had after a backup may be on a node that is not heard now. */
 static bool is_unproven(const struct ha *ha, const struct ha_status *status, bool has_everything)
 {
@@ -280,7 +273,7 @@ static void add(
     candidate->replays_long =
         status->in_recovery && (status->replay_stands || candidate->replay_ms >= REPLAY_LONG_MS);
     candidate->lacks_slots = status->slots_unready;
-    candidate->slots_idle = lacks_only_idle_slots(ha, status);
+    candidate->slots_late = status->slots_late;
     candidate->flawed = peers_find_flawed(ha, node, status);
     candidate->is_suspect = status->clients.wrong_rows >= HA_ROWS_SUSPECT;
     candidate->is_unlike =

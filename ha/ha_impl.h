@@ -428,7 +428,8 @@ struct ha {
     struct ha_stall replay_stall;
     struct ha_stall log_stall;
     struct ha_stall grantee_stall;
-    struct turn slot_restart; /* For copies of logical slots; see copies.c. */
+    struct turn slot_restart;      /* For copies of logical slots; see copies.c. */
+    uint64_t slot_restart_held_ms; /* Since when the cluster cannot spare this node for that. */
 
     struct turn update_restart;     /* After a minor update; see update.c. */
     uint32_t restarted_for_version; /* 0: it has streamed since. */
@@ -670,6 +671,8 @@ bool stall_holds_replay_for_long(const struct ha *ha);
 /* sync.c: synchronous commits. */
 /* Keeps the rule up to date, on a leader that is also the primary. */
 void sync_tick(struct ha *ha);
+/* True if this replica restarts for copies of logical slots as soon as it can be spared. */
+bool copies_wants_restart(const struct ha *ha, const struct ha_status *status);
 /* The rule that a node is to follow if it is granted now. */
 void sync_choose_for_grant(const struct ha *ha, uint64_t node, struct cluster_sync *rule);
 /* True if no synchronous commit is lost when this node becomes primary now (rules 10, 21). */

@@ -157,7 +157,8 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->replay_stood_ms = stall_replay_stood_ms(ha);
     status->slots_wait = facts->slots_wait;
     status->slots_unready = facts->slots_unready;
-    status->slots_idle = facts->slots_idle;
+    status->slots_late = facts->slots_late;
+    status->risked_slots = facts->risked_slots;
     status->slots_consumed = facts->writable && facts->slots_consumed;
     status->slots_spare_feedback = facts->failover_slots != 0 && !facts->slots_need_feedback;
     status->failover_slots = facts->failover_slots;

@@ -149,6 +149,10 @@ static bool is_better(const struct ha *ha, uint64_t a, uint64_t b, bool serves)
     if (!serves && replays_long(one) != replays_long(other)) {
         return replays_long(other);
     }
+    /* It restarts only when commits do not need it. */
+    if (serves && copies_wants_restart(ha, one) != copies_wants_restart(ha, other)) {
+        return copies_wants_restart(ha, other);
+    }
     if (one->sync_priority != other->sync_priority) {
         return one->sync_priority > other->sync_priority;
     }

@@ -165,6 +165,11 @@ struct pg_unmade_slots {
     uint64_t bits[4];   /* One for each of these names. */
 };
 
+struct pg_slot_names {
+    uint64_t count;
+    char first[512]; /* As many whole names as fit, with commas between them. */
+};
+
 #define PG_VIP_SIZE   192
 #define PG_ACCESS_MAX 64
 
@@ -468,11 +473,13 @@ struct pg_facts {
     bool slots_full;    /* A slot could not be made: max_replication_slots is reached. */
     bool slots_ready;   /* All copies of logical slots can be used. */
     bool slots_unready; /* A failover to this standby would lose a logical slot. */
-    /* All slots that this standby lacks, or that this primary has, are ordinary and unread. */
-    bool slots_idle;
-    bool slots_consumed;      /* An ordinary logical slot of this primary has a reader. */
-    bool slots_need_feedback; /* Slots that the settings do not name need hot_standby_feedback. */
+    bool slots_late;    /* ... but only one that is newer than the switchover that waits. */
+    /* The slots that a failover to this standby, or any failover from this primary, would lose. */
+    struct pg_slot_names risked_slots;
+    bool slots_consumed;          /* This primary has a usable ordinary logical slot. */
+    bool slots_need_feedback;     /* Copies of logical slots need hot_standby_feedback. */
     char lone_slot[PG_NAME_SIZE]; /* A logical slot that only this primary has; or "". */
+    char why_lone[96];
     /* A checksum of the names of the logical slots outside the settings that this primary
      * has, or that this standby has found on its upstream; 0: there are none. */
     uint32_t failover_slots;
@@ -740,10 +747,9 @@ struct pg_slots {
     char archive_gap[PG_WAL_NAME_SIZE]; /* The same. */
     uint32_t failover_slots;            /* The same. */
     bool is_primary_away;               /* No other node is known to be writable. */
-    bool needs_feedback;  /* The copies of the primary's slots need hot_standby_feedback. */
-    bool copies_ordinary; /* All members know pgctl/slot_care.h. */
-    bool is_change_due;   /* A switchover waits, so new slots are copied at once. */
-    bool wants_size;      /* A member waits to hear pg_space.size. */
+    bool needs_feedback; /* The copies of the primary's slots need hot_standby_feedback. */
+    bool is_change_due;  /* A switchover waits, so new slots are copied at once. */
+    bool wants_size;     /* A member waits to hear pg_space.size. */
     /* The slot names of the members that never stream from this server, itself among them. */
     uint32_t slotless_count;
     char slotless[PG_STANDBYS_MAX][PG_NAME_SIZE];

@@ -3,28 +3,32 @@
 #include <string.h>
 
 #include "base/attr.h"
-#include "base/number.h"
 #include "base/time.h"
 
-/* Even with member_slots_ttl: 0 a reader has time to find a new primary. */
-#define PATIENCE_MIN_MS 10000
-
-static const char *const words[] = {
-    [SLOT_CARE_NONE] = "",
-    [SLOT_CARE_UNJUDGED] = "",
-    [SLOT_CARE_NEW] = "new",
-    [SLOT_CARE_NEW_READ] = "new_read",
-    [SLOT_CARE_IDLE] = "idle",
-    [SLOT_CARE_READ] = "read",
-    [SLOT_CARE_ABANDONED] = "abandoned",
-    [SLOT_CARE_NO_FEEDBACK] = "no_feedback",
-    [SLOT_CARE_LOST] = "lost",
-    [SLOT_CARE_NO_ROOM] = "no_room",
+/* The first word of a decision is written. The others are in the files of 0.8.0. */
+static const struct {
+    const char *word;
+    enum slot_care care;
+} words[] = {
+    {"late",        SLOT_CARE_LATE       },
+    {"new_read",    SLOT_CARE_NEW        },
+    {"new",         SLOT_CARE_NEW        },
+    {"read",        SLOT_CARE_COPIED     },
+    {"idle",        SLOT_CARE_COPIED     },
+    {"abandoned",   SLOT_CARE_COPIED     },
+    {"no_feedback", SLOT_CARE_NO_FEEDBACK},
+    {"lost",        SLOT_CARE_LOST       },
+    {"no_room",     SLOT_CARE_NO_ROOM    },
 };
 
 const char *slot_care_word(enum slot_care care)
 {
-    return words[care];
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (words[i].care == care) {
+            return words[i].word;
+        }
+    }
+    return "";
 }
 
 enum slot_care slot_care_read(const char *word)
@@ -32,19 +36,21 @@ enum slot_care slot_care_read(const char *word)
     if (word == NULL) {
         return SLOT_CARE_NONE;
     }
-    for (uint32_t i = SLOT_CARE_NEW; i < ARRAY_SIZE(words); i++) {
-        if (strcmp(words[i], word) == 0) {
-            return (enum slot_care)i;
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (strcmp(words[i].word, word) == 0) {
+            return words[i].care;
         }
     }
-    return SLOT_CARE_UNJUDGED;
+    return SLOT_CARE_LATE;
+}
+
+bool slot_care_is_copied(enum slot_care care)
+{
+    return care == SLOT_CARE_LATE || care == SLOT_CARE_NEW || care == SLOT_CARE_COPIED;
 }
 
 const char *slot_care_why_left_out(enum slot_care care)
 {
-    if (care == SLOT_CARE_ABANDONED) {
-        return "it has had no consumer for member_slots_ttl";
-    }
     if (care == SLOT_CARE_NO_FEEDBACK) {
         return "hot_standby_feedback is set to off";
     }
@@ -54,82 +60,34 @@ const char *slot_care_why_left_out(enum slot_care care)
     return care == SLOT_CARE_LOST ? "it is lost" : NULL;
 }
 
-static bool is_new(enum slot_care care)
+enum slot_care slot_care_judge(uint64_t *first_ms, const struct slot_sight *sight)
 {
-    return care == SLOT_CARE_UNJUDGED || care == SLOT_CARE_NEW || care == SLOT_CARE_NEW_READ;
-}
+    const bool is_new = sight->written == SLOT_CARE_LATE || sight->written == SLOT_CARE_NEW;
 
-bool slot_care_is_copied(enum slot_care care)
-{
-    return care == SLOT_CARE_IDLE || care == SLOT_CARE_READ;
-}
-
-bool slot_care_keeps_wal(enum slot_care care)
-{
-    return is_new(care) || slot_care_is_copied(care);
-}
-
-bool slot_care_is_needed(enum slot_care care)
-{
-    return care == SLOT_CARE_NEW_READ || care == SLOT_CARE_READ;
-}
-
-bool slot_care_expects_copy(enum slot_care care)
-{
-    return slot_care_is_copied(care) || slot_care_is_needed(care);
-}
-
-/* A slot whose file is gone was dropped and created again. A consumer that polls with SQL is rarely
- * active, but it moves the slot. */
-static void remember(struct slot_watch *watch, const struct slot_sight *sight)
-{
-    const bool is_written = sight->written != SLOT_CARE_UNJUDGED;
-
-    if (watch->first_ms == 0 || (watch->was_written && !is_written)) {
-        *watch = (struct slot_watch){
-            .first_ms = sight->now_ms,
-            .read_ms = slot_care_is_needed(sight->written) ? sight->now_ms : 0,
-            .confirmed_lsn = sight->confirmed_lsn,
-        };
+    /* A slot whose word is gone was dropped and created again. */
+    if (*first_ms == 0 || sight->written == SLOT_CARE_LATE) {
+        *first_ms = sight->now_ms;
     }
-    if (sight->is_active || sight->confirmed_lsn != watch->confirmed_lsn) {
-        watch->read_ms = sight->now_ms;
-    }
-    watch->confirmed_lsn = sight->confirmed_lsn;
-    watch->was_written = is_written;
-}
-
-enum slot_care slot_care_judge(struct slot_watch *watch, const struct slot_sight *sight)
-{
-    uint64_t unread_ms;
-    bool has_reader;
-
-    remember(watch, sight);
-    unread_ms = time_since(sight->now_ms, u64_max(watch->first_ms, watch->read_ms));
-    has_reader = watch->read_ms != 0 && unread_ms < SLOT_CARE_READER_MS;
     if (sight->is_lost) {
         return SLOT_CARE_LOST;
-    }
-    if (unread_ms >= u64_max(sight->patience_ms, PATIENCE_MIN_MS) ||
-        (sight->written == SLOT_CARE_ABANDONED && watch->read_ms == 0)) {
-        return SLOT_CARE_ABANDONED;
     }
     if (sight->refuses_feedback) {
         return SLOT_CARE_NO_FEEDBACK;
     }
-    if (is_new(sight->written) && time_since(sight->now_ms, watch->first_ms) < SLOT_CARE_NEW_MS &&
-        !(sight->is_awaited && has_reader)) {
-        return has_reader ? SLOT_CARE_NEW_READ : SLOT_CARE_NEW;
+    if (sight->written == SLOT_CARE_LATE && sight->is_change_seen) {
+        return SLOT_CARE_LATE;
     }
-    return has_reader ? SLOT_CARE_READ : SLOT_CARE_IDLE;
+    return is_new && sight->needs_restart && time_since(sight->now_ms, *first_ms) < SLOT_CARE_NEW_MS
+               ? SLOT_CARE_NEW
+               : SLOT_CARE_COPIED;
 }
 
 static uint32_t rank(enum slot_care care)
 {
-    if (slot_care_is_needed(care)) {
+    if (care == SLOT_CARE_COPIED) {
         return 0;
     }
-    return slot_care_keeps_wal(care) ? 1 : 2;
+    return slot_care_is_copied(care) ? 1 : 2;
 }
 
 void slot_care_fit(enum slot_care *cares, uint32_t count, uint32_t room)

@@ -5,6 +5,7 @@
  * daemons carries all of it. That message shares its channel with those of pgctl/format/tail.h:
  *
  *   0  kind, big-endian     4  ANSWER: the text, without a NUL
+ *                              SEEDED: the checksum of these slots' names, big-endian
  */
 #ifndef PGBATON_PGCTL_SLOT_PLACES_H
 #define PGBATON_PGCTL_SLOT_PLACES_H
@@ -20,6 +21,9 @@ enum slot_places_kind {
     SLOT_PLACES_ANSWER = 4,
     /* 5 and 6 are those of pgctl/format/prewarm_ranges.h. */
     SLOT_PLACES_HURRY = 7, /* The primary waits until its successor has moved its logical copies. */
+    SLOT_PLACES_NEWS = 8,  /* The primary has a slot of which its status does not tell. */
+    SLOT_PLACES_SNAPSHOT = 9, /* A standby asks the primary to log its running transactions. */
+    SLOT_PLACES_SEEDED = 10,  /* A standby is ready for the logical slots of the settings. */
 };
 
 /* Adds the place of one slot if all of it fits, and nothing otherwise. */

@@ -84,6 +84,24 @@ static inline bool pg_refuses_long_records(uint32_t major)
     return major >= 16;
 }
 
+/* 16: a standby can create logical slots, and invalidates one whose catalog rows are removed. */
+static inline bool pg_decodes_on_standby(uint32_t major)
+{
+    return major >= 16;
+}
+
+/* 14: a logical slot can have the flag two_phase. */
+static inline bool pg_has_two_phase_slots(uint32_t major)
+{
+    return major >= 14;
+}
+
+/* 18: the parameter idle_replication_slot_timeout. */
+static inline bool pg_has_idle_slot_timeout(uint32_t major)
+{
+    return major >= 18;
+}
+
 /* 17: pg_logical_emit_message() has another parameter, which says whether to flush the message. */
 static inline bool pg_flushes_messages(uint32_t major)
 {

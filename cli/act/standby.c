@@ -255,8 +255,8 @@ int standby_run(struct ctl *ctl, const char *name, const struct standby_change *
     }
     if (change->demotes && member_flag(leader, "has_consumed_slots")) {
         return ctl_error(
-            "a logical slot without `failover` has a consumer on %s. The slot is not copied to the "
-            "other cluster, so the consumer would miss changes there. Enable `failover` for the "
+            "%s has a logical slot without `failover`. The slot is not copied to the "
+            "other cluster, so its consumer would miss changes there. Enable `failover` for the "
             "slot, drop it, or add it to ignore_slots to demote anyway; pg_replication_slots lists "
             "the slots",
             member_field(leader, "name"));

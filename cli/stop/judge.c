@@ -1,5 +1,8 @@
 #include "cli/stop/judge.h"
 
+#include <inttypes.h>
+#include <string.h>
+
 #include "base/amount.h"
 #include "base/name.h"
 #include "cli/member.h"
@@ -165,6 +168,27 @@ static enum stop_answer judge_primary(const struct stop_question *question, stru
     return STOP_NOT_NOW;
 }
 
+static void add_risked_slots(const struct node *member, struct text *why)
+{
+    uint64_t named = 0;
+    const uint64_t count = member_number(member, "slots_at_risk_count");
+
+    for (const char *rest = member_field(member, "slots_at_risk"); *rest != '\0'; named++) {
+        const size_t length = strcspn(rest, ",");
+
+        text_addf(why, "%s\"%.*s\"", named == 0 ? "" : ", ", (int)length, rest);
+        rest += length + (rest[length] == ',');
+    }
+    if (count > named) {
+        text_addf(why, " and %" PRIu64 " more", count - named);
+    }
+}
+
+static bool has_risked_slots(const struct node *member)
+{
+    return member_field(member, "slots_at_risk")[0] != '\0';
+}
+
 /* Unlike a switchover, a stop does not wait for the copies. */
 static enum stop_answer judge_slots(const struct stop_question *question, struct text *why)
 {
@@ -173,9 +197,14 @@ static enum stop_answer judge_slots(const struct stop_question *question, struct
             return STOP_OK;
         }
     }
-    text_add(
-        why, "it is the primary, and no replica has a usable copy of a logical slot yet; wait for "
-             "the copy, or see `" CTL_NAME " list` for advice");
+    text_add(why, "it is the primary, and no replica has a usable copy of each logical slot yet");
+    for (const struct node *at = first(question->cluster); at != NULL; at = at->next) {
+        if (may_lead(question, at) && has_risked_slots(at)) {
+            text_addf(why, "; %s would lose ", name_of(at));
+            add_risked_slots(at, why);
+        }
+    }
+    text_add(why, "; switch over first, or see `" CTL_NAME " list` for advice");
     return STOP_NOT_NOW;
 }
 
@@ -303,6 +332,11 @@ enum stop_answer stop_judge(const struct stop_question *question, struct text *w
     text_add(why, "the other nodes keep a majority, and ");
     if (primary_stops(question)) {
         text_add(why, "a replica takes over in a switchover");
+        /* Waiting would bring no copies of these. */
+        if (has_risked_slots(member_find_leader(question->cluster))) {
+            text_add(why, ", which loses the logical slots that are not copied: ");
+            add_risked_slots(member_find_leader(question->cluster), why);
+        }
     } else {
         text_addf(why, "%s remains the primary", name_of(member_find_leader(question->cluster)));
     }

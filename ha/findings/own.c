@@ -119,6 +119,9 @@ static void collect_replication(const struct ha *ha, struct findings *found)
     if (copies_is_restarting(ha)) {
         findings_add(found, FINDING_RESTARTS_FOR_SLOTS);
     }
+    if (copies_is_held(ha)) {
+        findings_add(found, FINDING_SLOT_RESTART_HELD, ha->settings.member.name);
+    }
     if (update_turn(ha) == HA_UPDATE_RESTARTS) {
         findings_add(found, FINDING_RESTARTS_FOR_UPDATE);
     } else if (facts->cannot_load_receiver && facts->in_recovery && !pg_is_streaming(facts)) {
@@ -165,7 +168,7 @@ static void collect_durability(const struct ha *ha, struct findings *found)
         findings_add(found, FINDING_SYNC_MODE_ONLY_IN_FILE);
     }
     if (facts->writable && facts->lone_slot[0] != '\0') {
-        findings_add(found, FINDING_SLOT_NOT_COPIED, facts->lone_slot);
+        findings_add(found, FINDING_SLOT_NOT_COPIED, facts->lone_slot, facts->why_lone);
     }
     if (facts->writable && facts->cannot_rewind && dynamic->use_pg_rewind &&
         !dynamic->clone_after_failed_rewind && !dynamic->clone_diverged) {

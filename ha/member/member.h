@@ -191,6 +191,8 @@ void copies_tick(struct ha *ha);
 MUST_CHECK bool copies_begin_restart(struct ha *ha);
 /* True from then until it streams again, unless that fails or takes long. Its status says so. */
 bool copies_is_restarting(const struct ha *ha);
+/* True if that restart has waited for long, because no other replica can take this one's place. */
+bool copies_is_held(const struct ha *ha);
 /* True if `other` restarts before this replica when both want to. */
 bool copies_goes_first(const struct ha *ha, const struct ha_status *other);
 

@@ -135,14 +135,13 @@ static void list_permanent(const char *places, struct pg_slots *slots)
 
 static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
 {
-    bool same = a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
-                a->unarchived.lsn == b->unarchived.lsn &&
-                text_equal(a->archive_gap, b->archive_gap) && a->primary == b->primary &&
-                a->is_primary_away == b->is_primary_away &&
-                a->needs_no_copies == b->needs_no_copies &&
-                a->failover_slots == b->failover_slots && a->needs_feedback == b->needs_feedback &&
-                a->copies_ordinary == b->copies_ordinary && a->is_change_due == b->is_change_due &&
-                a->wants_size == b->wants_size && a->slotless_count == b->slotless_count;
+    bool same =
+        a->count == b->count && a->unarchived.timeline == b->unarchived.timeline &&
+        a->unarchived.lsn == b->unarchived.lsn && text_equal(a->archive_gap, b->archive_gap) &&
+        a->primary == b->primary && a->is_primary_away == b->is_primary_away &&
+        a->needs_no_copies == b->needs_no_copies && a->failover_slots == b->failover_slots &&
+        a->needs_feedback == b->needs_feedback && a->is_change_due == b->is_change_due &&
+        a->wants_size == b->wants_size && a->slotless_count == b->slotless_count;
 
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
@@ -180,7 +179,6 @@ void slots_tick(struct ha *ha)
     slots.failover_slots = primary != NULL ? (uint32_t)primary->failover_slots : 0;
     slots.needs_feedback =
         primary != NULL && primary->failover_slots != 0 && !primary->slots_spare_feedback;
-    slots.copies_ordinary = leader_all_have_level(ha, CLUSTER_LEVEL_SAFE_DEFAULTS);
     slots.is_change_due = request_is_due(ha);
     slots.wants_size = space_is_size_wanted(ha);
     if (primary != NULL && !ha->settings.nofailover) {

@@ -71,9 +71,9 @@ static bool is_past_the_end(
     return input->clean_end && candidate->position.lsn > input->last_lsn + WAL_PAGE_BYTES;
 }
 
-static bool lacks_read_slots(const struct choose_candidate *candidate)
+static bool lacks_awaited_slots(const struct choose_candidate *candidate)
 {
-    return candidate->lacks_slots && !candidate->slots_idle;
+    return candidate->lacks_slots && !candidate->slots_late;
 }
 
 /* A standby that streams from the primary, or did when that one stopped. */
@@ -91,7 +91,7 @@ static enum choose_why_not judge_standby(
     }
     if (input->moment == CHOOSE_STOPPED) {
         if (input->prepared != 0 && candidate->node != input->prepared &&
-            lacks_read_slots(candidate)) {
+            lacks_awaited_slots(candidate)) {
             return CHOOSE_NO_SLOTS;
         }
         return lag > 0 ? CHOOSE_INCOMPLETE : CHOOSE_ELIGIBLE;
@@ -108,7 +108,7 @@ static enum choose_why_not judge_standby(
     if (input->streams_refused) {
         return CHOOSE_NO_FOLLOWER;
     }
-    return lacks_read_slots(candidate) ? CHOOSE_NO_SLOTS : CHOOSE_ELIGIBLE;
+    return lacks_awaited_slots(candidate) ? CHOOSE_NO_SLOTS : CHOOSE_ELIGIBLE;
 }
 
 static enum choose_why_not judge_pledge(
@@ -193,8 +193,8 @@ static bool is_preferred(
     if (a->old_primary != b->old_primary) {
         return a->old_primary == input->prefers_old;
     }
-    if (lacks_read_slots(a) != lacks_read_slots(b)) {
-        return lacks_read_slots(b);
+    if (lacks_awaited_slots(a) != lacks_awaited_slots(b)) {
+        return lacks_awaited_slots(b);
     }
     if (a->flawed != b->flawed) {
         return b->flawed;

@@ -109,7 +109,7 @@ struct choose_candidate {
     bool replays_long;   /* It has all this WAL, and would need seconds or minutes to replay it. */
     uint64_t replay_ms;  /* See replay_left_ms(). */
     bool lacks_slots;    /* Subscribers of a logical slot could not go on there. */
-    bool slots_idle;     /* ... but no such slot has a reader, so no switchover is refused. */
+    bool slots_late;     /* ... but each is newer than the request, which does not wait for it. */
     bool flawed;         /* As the primary it would keep clients out; see peers_find_flawed(). */
     bool is_suspect;     /* It may have wrong rows, and nobody has accepted that. */
     bool is_unlike;      /* That is accepted, or it differs from the primary; see drift_rank(). */

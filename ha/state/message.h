@@ -292,12 +292,13 @@ struct ha_status {
     bool slots_unready;                      /* A failover to it would lose a logical slot. */
     bool stream_refused; /* It streams, but could not log in for a new stream. */
     bool stores_lost; /* Too many voters have come to it with a Raft store that is empty or old. */
-    char lone_slot[PG_NAME_SIZE]; /* As in struct pg_facts. */
-    bool has_failover_slots;      /* The same. */
-    uint64_t failover_slots;      /* The same. */
-    bool slots_idle;              /* The same. */
-    bool slots_consumed;          /* The same. */
-    bool slots_spare_feedback;    /* None of `failover_slots` needs hot_standby_feedback. */
+    char lone_slot[PG_NAME_SIZE];      /* As in struct pg_facts. */
+    bool has_failover_slots;           /* The same. */
+    uint64_t failover_slots;           /* The same. */
+    struct pg_slot_names risked_slots; /* The same. */
+    bool slots_late;                   /* The same. */
+    bool slots_consumed;               /* The same. */
+    bool slots_spare_feedback;         /* None of `failover_slots` needs hot_standby_feedback. */
     /* Of the primary: what each member, by its place in the member table, had on disk when
      * `position` was read; 0: not known. */
     uint64_t confirmed[CLUSTER_MEMBERS_MAX];

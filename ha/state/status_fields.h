@@ -157,10 +157,12 @@
     X(AT_ONCE, UINT, "unmade.3", unmade_slots.bits[3])                                    \
     X(AT_ONCE, TEXT, "archive.gap", archive_gap)                                          \
     X(LATER, POSITION, "unarchived.", unarchived)                                         \
-    X(LATER, BOOL, "slots.wait", slots_wait)                                              \
-    X(LATER, BOOL, "slots.unready", slots_unready)                                        \
+    X(AT_ONCE, BOOL, "slots.wait", slots_wait)                                            \
+    X(AT_ONCE, BOOL, "slots.unready", slots_unready)                                      \
     X(LATER, BOOL, "stream_refused", stream_refused)                                      \
-    X(LATER, BOOL, "slots.idle", slots_idle)                                              \
+    X(LATER, TEXT, "slots.risked", risked_slots.first)                                    \
+    X(LATER, UINT, "slots.risked.count", risked_slots.count)                              \
+    X(LATER, BOOL, "slots.idle", slots_late)                                              \
     X(LATER, BOOL, "slots.consumed", slots_consumed)                                      \
     X(LATER, BOOL, "slots.spare_feedback", slots_spare_feedback)                          \
     X(LATER, TEXT, "slots.lone", lone_slot)                                               \

@@ -71,20 +71,138 @@ enum status files_mark_slot(
     return status;
 }
 
-enum status files_note_slot_care(
-    const struct files *files, const char *slot, enum slot_care care, struct err *err)
+/* NULL removes the file. */
+static enum status set_note(
+    const struct files *files, const char *slot, const char *name, const char *text,
+    struct err *err)
 {
-    const char *word = slot_care_word(care);
     char path[FILES_PATH_SIZE];
-    enum status status = slot_path(files, slot, SLOT_CARE_FILE, path, err);
+    const enum status status = slot_path(files, slot, name, path, err);
+
+    if (status != STATUS_OK || (text == NULL && file_is_missing(path))) {
+        return status;
+    }
+    return text == NULL ? file_remove(path, err)
+                        : write_file(files, slot, name, text, strlen(text), err);
+}
+
+/* A copy always has one of the two, by which the daemon knows it. */
+enum status files_note_slot(
+    const struct files *files, const char *slot, const char *word, bool lacks_failover,
+    struct err *err)
+{
+    enum status status = STATUS_OK;
 
     files_act_begin(files);
-    if (status == STATUS_OK && has_file(files, slot, "state")) {
-        status = care == SLOT_CARE_NONE
-                     ? file_remove(path, err)
-                     : write_file(files, slot, SLOT_CARE_FILE, word, strlen(word), err);
+    if (has_file(files, slot, "state")) {
+        if (lacks_failover) {
+            status = set_note(files, slot, FILES_FAILOVER_NAME, "", err);
+        }
+        if (status == STATUS_OK) {
+            status = set_note(files, slot, SLOT_CARE_FILE, word[0] != '\0' ? word : NULL, err);
+        }
+        if (status == STATUS_OK && !lacks_failover) {
+            status = set_note(files, slot, FILES_FAILOVER_NAME, NULL, err);
+        }
     }
     files_act_end(files);
+    return status;
+}
+
+#define CLAIM_SUFFIX ".claim"
+
+static enum status claim_path(
+    const struct files *files, const char *slot, char path[FILES_PATH_SIZE], struct err *err)
+{
+    char tail[PG_NAME_SIZE + 32];
+
+    (void)snprintf(tail, sizeof tail, "pg_replslot/%s" CLAIM_SUFFIX, slot);
+    return files_path(path, files->data_dir, tail, err);
+}
+
+static enum status copy_state(const char *from, const char *to, struct err *err)
+{
+    char bytes[SLOT_STATE_SIZE + 1];
+    size_t size = 0;
+    const enum status status = file_read(from, bytes, sizeof bytes, &size, err);
+
+    return status == STATUS_OK ? file_replace(to, bytes, size, files_mode_at(to), err) : status;
+}
+
+enum status files_claim_slot(const struct files *files, const char *slot, struct err *err)
+{
+    char state[FILES_PATH_SIZE];
+    char claim[FILES_PATH_SIZE];
+    enum status status = slot_path(files, slot, "state", state, err);
+
+    status = status != STATUS_OK ? status : claim_path(files, slot, claim, err);
+    files_act_begin(files);
+    status = status != STATUS_OK ? status : copy_state(state, claim, err);
+    files_act_end(files);
+    return status;
+}
+
+enum status files_release_slot(const struct files *files, const char *slot, struct err *err)
+{
+    char claim[FILES_PATH_SIZE];
+    enum status status = claim_path(files, slot, claim, err);
+
+    files_act_begin(files);
+    status = status != STATUS_OK ? status : file_remove(claim, err);
+    files_act_end(files);
+    return status;
+}
+
+struct claim_walk {
+    const struct files *files;
+    bool is_stopped;
+};
+
+/* What has the name now may be a half-made copy, which the next start would remove. */
+static enum status put_back(
+    const struct files *files, const char *slot, const char *claim, struct err *err)
+{
+    char dir[FILES_PATH_SIZE];
+    char state[FILES_PATH_SIZE];
+    enum status status = slot_path(files, slot, "state", state, err);
+
+    (void)snprintf(dir, sizeof dir, "%.*s", (int)(strlen(claim) - strlen(CLAIM_SUFFIX)), claim);
+    status = status != STATUS_OK ? status : file_make_dirs(dir, 0700, err);
+    status = status != STATUS_OK ? status : copy_state(claim, state, err);
+    return status == STATUS_OK ? file_sync_parent(dir, err) : status;
+}
+
+static enum status settle_claim(
+    const char *path, const char *name, const void *context, struct err *err)
+{
+    const struct claim_walk *walk = context;
+    char slot[PG_NAME_SIZE];
+    enum status status = STATUS_OK;
+
+    if (!text_ends_with(name, CLAIM_SUFFIX)) {
+        return STATUS_OK;
+    }
+    (void)snprintf(slot, sizeof slot, "%.*s", (int)(strlen(name) - strlen(CLAIM_SUFFIX)), name);
+    if (walk->is_stopped) {
+        status = put_back(walk->files, slot, path, err);
+    }
+    if (status == STATUS_OK && has_file(walk->files, slot, "state")) {
+        status = mark(walk->files, slot, false, err);
+    }
+    return status == STATUS_OK ? file_remove(path, err) : status;
+}
+
+enum status files_settle_claims(const struct files *files, bool is_stopped, struct err *err)
+{
+    const struct claim_walk walk = {.files = files, .is_stopped = is_stopped};
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, "pg_replslot", err);
+
+    if (status == STATUS_OK) {
+        files_act_begin(files);
+        status = files_each(path, settle_claim, &walk, err);
+        files_act_end(files);
+    }
     return status;
 }
 

@@ -69,7 +69,8 @@ static void test_the_others_need_a_primary(void **state)
         STOP_NOT_NOW, "n2 lags");
 }
 
-#define LACKING(name) REPLICA(name, UP ", lacks_slot_copy: true")
+#define LACKING(name) \
+    REPLICA(name, UP ", lacks_slot_copy: true, slots_at_risk: 'cdc,hourly', slots_at_risk_count: 9")
 
 static void test_the_primary_waits_until_a_replica_has_its_logical_slots(void **state)
 {
@@ -79,6 +80,9 @@ static void test_the_primary_waits_until_a_replica_has_its_logical_slots(void **
         "logical slot");
     expect("n2", "members: [" PRIMARY LACKING("n2") LACKING("n3") "]", "{}", STOP_OK, "n1 remains");
     expect("n1", WITH(LACKING("n3")), "{}", STOP_OK, "takes over");
+    expect(
+        "n1", "members: [" PRIMARY LACKING("n2") LACKING("n3") "]", "{}", STOP_NOT_NOW,
+        "n3 would lose \"cdc\", \"hourly\" and 7 more");
 }
 
 static void test_commits_must_go_on(void **state)

@@ -57,21 +57,112 @@ static void test_replicas_restart_one_after_the_other(void **state)
     assert_int_equal(lab_cluster(lab)->epoch, 1);
 }
 
-static void test_a_replica_that_does_not_come_back_is_not_waited_for(void **state)
+static bool is_reported(uint64_t id, enum finding_code code)
 {
+    return findings_find(&ha_known_status(lab_node(lab, PRIMARY)->ha, id)->findings, code, NULL);
+}
+
+static void test_a_restart_waits_without_a_limit_until_another_candidate_has_caught_up(void **state)
+{
+    struct lab_pg *other;
     uint64_t before;
 
     (void)state;
     running(3);
-    lab_node(lab, 2)->pg.gets_no_wal = true;
-    lab_node(lab, 2)->pg.upstream = 0;
+    other = &lab_node(lab, 2)->pg;
+    other->gets_no_wal = true;
     lab_run(lab, 1000);
     before = starts(3);
     wish(3);
-    lab_run(lab, 30000);
+    lab_run_long(lab, 600000);
     assert_int_equal(starts(3), before);
-    lab_run(lab, 40000);
+    assert_true(is_reported(3, FINDING_SLOT_RESTART_HELD));
+
+    other->stalled = true;
+    other->gets_no_wal = false;
+    lab->write_bytes = 1 << 20;
+    lab_run(lab, 30000);
+    assert_true(pg_is_streaming(&other->facts));
+    assert_int_equal(starts(3), before);
+
+    lab->write_bytes = 0;
+    other->stalled = false;
+    lab_run(lab, 10000);
     assert_int_equal(starts(3), before + 1);
+}
+
+static void running_synchronously(uint32_t nodes, enum ha_sync_mode mode)
+{
+    lab = lab_new(nodes);
+    lab->dynamic.sync_mode = mode;
+    lab->dynamic.sync_node_count = 1;
+    lab->dynamic.maximum_sync_lag_bytes = UINT64_MAX;
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_run(lab, 10000);
+    assert_int_equal(lab_primary(lab), PRIMARY);
+}
+
+static bool has_streaming_standby(void)
+{
+    const struct pg_sync *sync = &lab_node(lab, PRIMARY)->pg.sync;
+
+    for (uint32_t i = 0; i < sync->count; i++) {
+        if (pg_is_streaming(&lab_node(lab, sync->standbys[i].node)->pg.facts)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Each replica needs 100 s to stream again. */
+static void test_commits_always_have_a_replica_while_both_restart(void **state)
+{
+    (void)state;
+    for (uint32_t mode = HA_SYNC_ON; mode <= HA_SYNC_QUORUM; mode++) {
+        uint64_t before[4];
+        uint64_t back_ms[4] = {0};
+
+        running_synchronously(3, (enum ha_sync_mode)mode);
+        for (uint64_t id = 2; id <= 3; id++) {
+            before[id] = starts(id);
+            wish(id);
+        }
+        for (uint32_t i = 0; i < 250000 / LAB_STEP_MS; i++) {
+            for (uint64_t id = 2; id <= 3; id++) {
+                struct lab_pg *pg = &lab_node(lab, id)->pg;
+
+                if (back_ms[id] == 0 && pg->upstream == 0) {
+                    back_ms[id] = lab->now_ms + 100000;
+                }
+                pg->gets_no_wal = lab->now_ms < back_ms[id];
+            }
+            lab_step(lab);
+            assert_true(has_streaming_standby());
+        }
+        assert_int_equal(starts(2), before[2] + 1);
+        assert_int_equal(starts(3), before[3] + 1);
+    }
+}
+
+static void test_only_a_switchover_restarts_the_only_synchronous_replica(void **state)
+{
+    uint64_t before;
+
+    (void)state;
+    running_synchronously(2, HA_SYNC_QUORUM);
+    before = starts(2);
+    lab_node(lab, 2)->pg.facts.slots_unready = true;
+    wish(2);
+    lab_run_long(lab, 600000);
+    assert_int_equal(starts(2), before);
+    assert_true(is_reported(2, FINDING_SLOT_RESTART_HELD));
+
+    lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
+    lab_run(lab, 5000);
+    assert_int_equal(starts(2), before + 1);
+    lab_node(lab, 2)->pg.facts.slots_unready = false;
+    lab_run(lab, 5000);
+    assert_int_equal(lab_primary(lab), 2);
 }
 
 static void test_restarts_that_do_not_help_become_rare(void **state)
@@ -196,12 +287,12 @@ static void test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_w
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_an_idle_slot_ranks_a_replica_lower_and_refuses_no_switchover(void **state)
+static void test_a_late_slot_ranks_a_replica_lower_and_refuses_no_switchover(void **state)
 {
     (void)state;
     for (uint64_t to = 0; to <= 2; to += 2) {
         running(3);
-        lab_node(lab, 2)->pg.facts.slots_idle = true;
+        lab_node(lab, 2)->pg.facts.slots_late = true;
         lack_copies(2);
         lab_switchover(lab, PRIMARY, PRIMARY, to, 7);
         lab_run(lab, 5000);
@@ -285,14 +376,17 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replicas_restart_one_after_the_other),
-        cmocka_unit_test(test_a_replica_that_does_not_come_back_is_not_waited_for),
+        cmocka_unit_test(
+            test_a_restart_waits_without_a_limit_until_another_candidate_has_caught_up),
+        cmocka_unit_test(test_commits_always_have_a_replica_while_both_restart),
+        cmocka_unit_test(test_only_a_switchover_restarts_the_only_synchronous_replica),
         cmocka_unit_test(test_restarts_that_do_not_help_become_rare),
         cmocka_unit_test(test_a_nofailover_replica_restarts_only_for_a_candidate_behind_it),
         cmocka_unit_test(test_a_candidate_does_not_wait_for_a_nofailover_replica_that_is_away),
         cmocka_unit_test(test_no_replica_restarts_in_a_pause),
         cmocka_unit_test(
             test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_waits_for),
-        cmocka_unit_test(test_an_idle_slot_ranks_a_replica_lower_and_refuses_no_switchover),
+        cmocka_unit_test(test_a_late_slot_ranks_a_replica_lower_and_refuses_no_switchover),
         cmocka_unit_test(test_no_replica_restarts_during_a_switchover_that_can_go_on),
         cmocka_unit_test(test_people_read_of_a_missing_copy_and_of_the_restart_for_it),
         cmocka_unit_test(test_the_next_primary_knows_which_slots_a_dead_one_never_made),

@@ -548,6 +548,7 @@ static void test_every_field_of_a_message_travels(void **state)
     END_TEXT(in.status.clients.vip);
     END_TEXT(in.status.clients.vip_here);
     END_TEXT(in.status.lone_slot);
+    END_TEXT(in.status.risked_slots.first);
     END_TEXT(in.status.archive_gap);
     END_TEXT(in.status.tags);
     END_TEXT(in.status.version);

@@ -455,6 +455,9 @@ static enum status work_prepare(struct job *job, struct err *err)
     if (status == STATUS_OK) {
         files_pad_wal(&job->files, args->shape);
     }
+    if (status == STATUS_OK) {
+        status = files_settle_claims(&job->files, true, err);
+    }
     if (status == STATUS_OK && args->is_demoted) {
         status = files_own_slots(&job->files, err);
     }

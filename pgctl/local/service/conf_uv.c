@@ -504,7 +504,7 @@ enum pgparams_role local_role(const struct local *local)
 /* A copy of one depends on rows that the primary must not remove; see logical_uv.c. */
 static bool has_logical_slot(const struct local *local, const struct conf_dynamic *dynamic)
 {
-    for (uint32_t i = 0; i < dynamic->permanent.count; i++) {
+    for (uint32_t i = 0; i < dynamic->permanent.count && !local->slots.needs_no_copies; i++) {
         if (dynamic->permanent.items[i].type == CONF_SLOT_LOGICAL) {
             return true;
         }

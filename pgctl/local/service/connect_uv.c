@@ -168,6 +168,9 @@ enum status connect_here(
         add_tls(user, &target);
         settings.listener = (pid_t)local->status.server_pid;
     }
+    if (limits.replicates) {
+        add(&target, "replication", "database");
+    }
     target.owner = limits.owner;
     return open_target(local, &settings, &target, events, sql, err);
 }

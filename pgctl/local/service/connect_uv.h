@@ -17,6 +17,7 @@ struct connect_limits {
     uint32_t statement_ms; /* statement_timeout; 0: none */
     bool loads_libraries;  /* As the sessions of clients do. */
     bool is_like_client;   /* It works in a database, and connect_is_own() is false for it. */
+    bool replicates;       /* It takes the commands of logical replication, beside SQL. */
     const char *database;  /* NULL: any will do. */
     enum connect_way way;
     void *owner; /* Not NULL: it gets the events in the place of `local`; see local_connect(). */

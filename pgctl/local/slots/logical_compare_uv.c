@@ -6,8 +6,9 @@
  * since then has no copy. And the copy of a slot that was dropped and made again still stands where
  * the old slot stood, so the new subscriber would get rows that it has copied already.
  *
- * An ordinary slot without a reader refuses nothing. The primary only waits a moment until the
- * successor holds its name, or has dropped the copy of a slot that is gone.
+ * The successor only has to hold the name of an ordinary slot that is newer than the request, or
+ * that gets no copies. The primary also waits a moment until it has dropped the copy of a slot that
+ * is gone.
  */
 #include <stdlib.h>
 
@@ -32,8 +33,8 @@
 enum demand {
     DEMAND_NOTHING,
     DEMAND_COPY,
-    DEMAND_NAME, /* Not without it, unless that takes too long ... */
-    DEMAND_GONE, /* ... and the same holds for this. */
+    DEMAND_NAME,
+    DEMAND_GONE, /* Not without this, unless it takes too long. */
 };
 
 struct compared_slot {
@@ -64,24 +65,24 @@ enum column {
     COLUMN_FAILOVER,
     COLUMN_USABLE, /* A subscriber could go on with it. */
     COLUMN_FINISHED,
-    COLUMN_ACTIVE,
 };
 
 /* A row for each slot. A subscriber that was ahead at a
  * failover has confirmed WAL that does not exist yet, and no copy could follow it there. */
 static void ask(struct local *local, struct sql *connection, sql_next *next)
 {
-    char data[1536];
+    char data[2048];
     struct text sql;
 
     text_init(&sql, data, sizeof data);
     text_addf(
         &sql,
-        "SELECT slot_name, plugin, " LOGICAL_DATABASE ", " LOGICAL_IDENTITY ", restart_lsn,"
+        "SELECT slot_name, plugin, " LOGICAL_DATABASE ", %s, restart_lsn,"
         " CASE WHEN pg_catalog.pg_is_in_recovery() THEN confirmed_flush_lsn"
         " ELSE least(confirmed_flush_lsn, pg_catalog.pg_current_wal_flush_lsn()) END, %s,"
         " coalesce(" LOGICAL_IS_USABLE " AND NOT " LOGICAL_IS_UNREADY ", false),"
-        " " LOGICAL_IS_FINISHED ", active FROM pg_catalog.pg_get_replication_slots()",
+        " " LOGICAL_IS_FINISHED " FROM pg_catalog.pg_get_replication_slots()",
+        logical_identity(local),
         pg_has_synced_slots(local->data_version) ? LOGICAL_HAS_FAILOVER : "false");
     ASSERT(!text_overflowed(&sql));
     step_sql(local, connection, data, LOCAL_QUERY_MS, next);
@@ -141,7 +142,7 @@ static uint64_t find_copy(const struct sql_result *result, const struct compared
     return 0;
 }
 
-static void ask_successor(struct local *local);
+static void ask_again(struct local *local);
 static void go_on_uncompared(struct local *local);
 
 static bool is_behind(
@@ -175,6 +176,10 @@ static void on_copies(struct local *local, const struct sql_result *result)
         const struct compared_slot *slot = &comparison->slots[i];
         const uint64_t lsn = find_copy(result, slot);
 
+        if (slot->demand == DEMAND_NAME && !is_patient && !has_name(result, slot->name)) {
+            refuse(local, slot, "not reserved the name");
+            return;
+        }
         if (slot->demand != DEMAND_COPY) {
             waits = waits || (is_patient && is_behind(result, slot, lsn));
             continue;
@@ -187,7 +192,7 @@ static void on_copies(struct local *local, const struct sql_result *result)
     }
     if (waits) {
         ask_for_round(local);
-        step_poll(local, POLL_MS, ask_successor);
+        step_poll(local, POLL_MS, ask_again);
     } else {
         go_on(local);
     }
@@ -196,6 +201,28 @@ static void on_copies(struct local *local, const struct sql_result *result)
 static void ask_successor(struct local *local)
 {
     ask(local, local->work, on_copies);
+}
+
+/* A job may have dropped its slot meanwhile. */
+static void on_slots_again(struct local *local, const struct sql_result *result)
+{
+    struct comparison *comparison = local->logical->comparison;
+
+    for (uint32_t i = 0; i < comparison->count && result->failure == SQL_FAILURE_NONE; i++) {
+        if (!has_name(result, comparison->slots[i].name)) {
+            comparison->slots[i].demand = DEMAND_GONE;
+        }
+    }
+    ask_successor(local);
+}
+
+static void ask_again(struct local *local)
+{
+    if (watch_is_up(local)) {
+        ask(local, local->watch, on_slots_again);
+    } else {
+        ask_successor(local);
+    }
 }
 
 /* pg_hba_replica may keep the primary out. Then only the status of the successor tells. */
@@ -208,24 +235,19 @@ static void go_on_uncompared(struct local *local)
     go_on(local);
 }
 
-/* A reader may have come since the last round. The next round then decides on a copy. */
-static enum demand demand_ordinary(
-    struct local *local, const struct sql_result *result, uint32_t row)
+/* A slot that the last round has not seen is late only if that round knew of the request. */
+static enum demand demand_ordinary(struct local *local, const char *name)
 {
-    const struct logical_slot *known =
-        logical_find(local->logical, sql_cell(result, row, COLUMN_NAME));
-    const enum slot_care care = known != NULL ? known->care : SLOT_CARE_NONE;
-    const bool has_moved =
-        known != NULL && known->watch.first_ms != 0 &&
-        logical_read_lsn(result, row, COLUMN_CONFIRMED_LSN) > known->watch.confirmed_lsn;
+    const struct logical_slot *known = logical_find(local->logical, name);
+    const enum slot_care care = known != NULL ? known->care : SLOT_CARE_LATE;
 
     if (care == SLOT_CARE_NO_ROOM) {
         return DEMAND_NOTHING;
     }
-    return !logical_refuses_feedback(local) &&
-                   (slot_care_is_needed(care) || has_moved || read_flag(result, row, COLUMN_ACTIVE))
-               ? DEMAND_COPY
-               : DEMAND_NAME;
+    return logical_refuses_feedback(local) ||
+                   (care == SLOT_CARE_LATE && local->logical->is_change_seen)
+               ? DEMAND_NAME
+               : DEMAND_COPY;
 }
 
 static enum demand find_demand(struct local *local, const struct sql_result *result, uint32_t row)
@@ -244,12 +266,7 @@ static enum demand find_demand(struct local *local, const struct sql_result *res
             sql_cell(result, row, COLUMN_DATABASE))) {
         return DEMAND_NOTHING;
     }
-    if (read_flag(result, row, COLUMN_FAILOVER)) {
-        return DEMAND_COPY;
-    }
-    return local->slots.copies_ordinary || logical_find(local->logical, name) != NULL
-               ? demand_ordinary(local, result, row)
-               : DEMAND_NOTHING;
+    return read_flag(result, row, COLUMN_FAILOVER) ? DEMAND_COPY : demand_ordinary(local, name);
 }
 
 /* The copy of a slot that was just dropped would keep WAL on the next primary for ever. */

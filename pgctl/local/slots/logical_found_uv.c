@@ -76,29 +76,36 @@ static bool is_there_still(const struct local *local, const struct logical_slot 
 }
 
 /* It changes with the word of an ordinary slot, so that the standbys look at once. They hold no
- * name for which there is no room, so one that follows a standby would never hear of that slot. */
-static uint32_t hash_slot(const char *name, enum slot_care care)
+ * name for which there is no room, so one that follows a standby would never hear of that slot. A
+ * late slot must not make them unfit for the switchover that waits. */
+static uint32_t hash_slot(const char *name, const struct logical_side *original)
 {
-    const char *word = slot_care_word(care == SLOT_CARE_UNJUDGED ? SLOT_CARE_NEW : care);
+    const char *word = original->care == SLOT_CARE_NONE ? "" : original->word;
 
-    return care == SLOT_CARE_NO_ROOM ? 0
-                                     : crc32c(crc32c(0, name, strlen(name)), word, strlen(word));
+    return original->care == SLOT_CARE_NO_ROOM || original->care == SLOT_CARE_LATE
+               ? 0
+               : crc32c(crc32c(0, name, strlen(name)), word, strlen(word));
 }
 
 /* A standby first has to look at a slot of its own, which tells whether the files refuse it. */
 static bool needs_feedback(const struct local *local, const struct logical_slot *slot)
 {
-    if (!slot->is_ordinary) {
-        return slot->is_found;
+    const bool has_copy = local->facts.in_recovery && logical_is_alive(&slot->here) &&
+                          (slot->here.is_tracked || !slot->is_found);
+
+    if (slot->is_ordinary && logical_refuses_feedback(local)) {
+        return false;
     }
-    return !logical_refuses_feedback(local) &&
-           (slot_care_expects_copy(slot->here.care) ||
-            (local->facts.in_recovery && logical_is_alive(&slot->here) && slot->here.is_tracked));
+    if (local->facts.in_recovery && local->slots.needs_no_copies) {
+        return has_copy;
+    }
+    return slot->is_ordinary ? slot_care_is_copied(slot->here.care) || has_copy : slot->is_found;
 }
 
 void logical_judge_feedback(struct local *local)
 {
-    bool is_needed = local->slots.needs_feedback && !logical_refuses_feedback(local);
+    bool is_needed = local->slots.needs_feedback && !local->slots.needs_no_copies &&
+                     !logical_refuses_feedback(local);
 
     for (uint32_t i = 0; i < local->logical->count; i++) {
         is_needed = is_needed || needs_feedback(local, &local->logical->slots[i]);
@@ -117,7 +124,7 @@ void logical_sum_up_found(struct local *local)
         const struct logical_side *original = local->facts.writable ? &slot->here : &slot->there;
 
         if (slot->is_found && original->is_tracked) {
-            sum += hash_slot(slot->name, original->care);
+            sum += hash_slot(slot->name, original);
             slot->is_ordinary = original->care != SLOT_CARE_NONE;
         } else if (slot->is_found && slot->here.is_tracked) {
             slot->is_ordinary = slot->here.care != SLOT_CARE_NONE;
@@ -164,11 +171,13 @@ bool logical_is_let_go(struct local *local, struct logical_slot *slot)
 {
     const bool was_let_go = slot->is_let_go;
 
+    if (slot->there.is_tracked) {
+        slot->seen_epoch = local->upstream.epoch;
+    }
     if (!slot->is_found) {
         return false;
     }
     if (slot->there.is_tracked) {
-        slot->seen_epoch = local->upstream.epoch;
         slot->orphan_ms = 0;
         /* PostgreSQL copies no slot at all while one of these names is taken. */
         slot->is_let_go = logical_is_postgres_job(local, slot) && logical_is_alive(&slot->there) &&

@@ -2,7 +2,7 @@
  * Ordinary logical slots: the settings do not name them, and they lack `failover`.
  *
  * They join the list of logical_uv.c like slots with `failover`, on every version of PostgreSQL.
- * pgctl/slot_care.h decides which of them are copied, and when. This file gives it what the
+ * pgctl/slot_care.h decides whether they can be copied. This file gives it what the
  * primary sees, and writes its word beside the slot.
  *
  * A standby holds the name of each such slot with a physical slot, even if it gets no copy. So a
@@ -21,10 +21,13 @@
 #include "conf/tree.h"
 #include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/local/core/job_uv.h"
+#include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/slot_places.h"
+#include "pgctl/version.h"
 
 #define PROBE_EVERY_MS 900 /* With each status query of a calm server. */
 
@@ -56,60 +59,101 @@ bool logical_refuses_feedback(const struct local *local)
             !is_on);
 }
 
-/* --- The word beside a slot. --- */
+/* --- The notes beside a slot. --- */
 
-struct care_args {
+struct note_args {
     char name[PG_NAME_SIZE];
-    enum slot_care care;
+    char word[SLOT_CARE_WORD_SIZE];
+    bool lacks_flag;
 };
 
-static enum status work_care(struct job *job, struct err *err)
+static enum status work_notes(struct job *job, struct err *err)
 {
-    const struct care_args *args = job_args(job, sizeof *args);
+    const struct note_args *args = job_args(job, sizeof *args);
 
-    return files_note_slot_care(&job->files, args->name, args->care, err);
+    return files_note_slot(&job->files, args->name, args->word, args->lacks_flag, err);
 }
 
-static void after_care(struct local *local, struct job *job)
+/* The status omits the slots of the settings, and those that are newer than a switchover. */
+static void tell_standbys(struct local *local)
 {
-    const struct care_args *args = job_args(job, sizeof *args);
+    uint8_t message[SLOT_PLACES_HEADER_BYTES];
+
+    put_u32(message, SLOT_PLACES_NEWS);
+    for (uint32_t i = 0; i < local->slots.count; i++) {
+        if (local->slots.items[i].node != 0) {
+            local->events->send(local->owner, local->slots.items[i].node, message, sizeof message);
+        }
+    }
+}
+
+static void after_notes(struct local *local, struct job *job)
+{
+    const struct note_args *args = job_args(job, sizeof *args);
     struct logical_slot *slot = logical_find(local->logical, args->name);
 
     if (job->status == STATUS_OK) {
         local->logical->is_asked = true; /* The status tells only what the others can read. */
-    } else if (slot != NULL && !slot->care_has_failed) {
+        watch_soon(local);
+    } else if (slot != NULL && !slot->notes_have_failed) {
         log_warning("%s", job->err.text);
     }
-    if (slot != NULL) {
-        slot->care_has_failed = job->status != STATUS_OK;
+    if (slot == NULL) {
+        return;
+    }
+    slot->notes_have_failed = job->status != STATUS_OK;
+    slot->pending_notes -= slot->pending_notes > 0;
+    slot->noted_round = local->logical->round;
+    if (local->facts.writable) {
+        tell_standbys(local);
     }
 }
 
-static void write_care(struct local *local, const struct logical_slot *slot, enum slot_care care)
+void logical_write_notes(
+    struct local *local, struct logical_slot *slot, const char *word, bool lacks_flag)
 {
-    struct job *job = job_new(local, work_care, after_care);
-    struct care_args *args = job_args(job, sizeof *args);
+    struct job *job = job_new(local, work_notes, after_notes);
+    struct note_args *args = job_args(job, sizeof *args);
 
     text_copy_cut(args->name, sizeof args->name, slot->name);
-    args->care = care;
+    text_copy_cut(args->word, sizeof args->word, word);
+    args->lacks_flag = lacks_flag;
+    slot->pending_notes++;
     job_submit(job);
 }
 
-void logical_mirror_care(struct local *local, const struct logical_slot *slot)
+/* A slot of the settings has a word too, so that it keeps its copies if it leaves the settings. */
+static const char *word_of_setting(const struct logical_slot *slot)
 {
-    const enum slot_care care =
-        slot->there.care == SLOT_CARE_UNJUDGED ? SLOT_CARE_NEW : slot->there.care;
-    const bool is_ours = slot->here.kind == LOGICAL_KIND_PHYSICAL ||
-                         (slot->here.care != SLOT_CARE_NONE && care != SLOT_CARE_NONE);
+    return slot->here.kind == LOGICAL_KIND_LOGICAL ? slot_care_word(SLOT_CARE_COPIED) : "";
+}
 
-    if (slot->is_found && slot->there.is_tracked && is_ours && slot->here.care != care) {
-        write_care(local, slot, care);
+void logical_mirror_notes(struct local *local, struct logical_slot *slot)
+{
+    const struct logical_side *here = &slot->here;
+    const struct logical_side *there = &slot->there;
+    const bool has_flag = here->has_failover && !here->lacks_flag;
+    const bool lacks_flag = here->kind == LOGICAL_KIND_LOGICAL && there->has_failover && !has_flag;
+    const char *word = there->word[0] != '\0' ? there->word : slot_care_word(there->care);
+
+    if (here->kind == LOGICAL_KIND_NONE || logical_is_foreign(slot) ||
+        !(slot->is_found ? there->is_tracked : there->kind == LOGICAL_KIND_LOGICAL)) {
+        return;
+    }
+    if (there->has_failover) {
+        word = "";
+    } else if (!slot->is_found) {
+        word = word_of_setting(slot);
+    }
+    if (!text_equal(here->word, word) || here->lacks_flag != lacks_flag) {
+        logical_write_notes(local, slot, word, lacks_flag);
     }
 }
 
 bool logical_is_foreign(const struct logical_slot *slot)
 {
-    return slot->is_ordinary && slot->here.kind == LOGICAL_KIND_LOGICAL && !slot->here.is_tracked;
+    return slot->is_found && slot->here.kind == LOGICAL_KIND_LOGICAL && !slot->here.is_tracked &&
+           !slot->here.is_synced && slot->pending_notes == 0;
 }
 
 /* --- The primary decides. --- */
@@ -117,6 +161,9 @@ bool logical_is_foreign(const struct logical_slot *slot)
 static enum slot_care judge(struct local *local, struct logical_slot *slot)
 {
     const struct logical_side *here = &slot->here;
+    /* This round may have read the file before the last decision was in it. */
+    const bool is_stale = slot->pending_notes != 0 || slot->noted_round == local->logical->round ||
+                          slot->notes_have_failed;
 
     if (!slot->is_ordinary || here->kind == LOGICAL_KIND_NONE) {
         return SLOT_CARE_NONE;
@@ -128,16 +175,14 @@ static enum slot_care judge(struct local *local, struct logical_slot *slot)
         return SLOT_CARE_NONE;
     }
     return slot_care_judge(
-        &slot->watch, &(struct slot_sight){
-                          .written = here->care,
-                          .is_active = here->is_active,
-                          .is_lost = here->is_lost,
-                          .confirmed_lsn = here->confirmed_lsn,
-                          .now_ms = clock_boot_ms(),
-                          .patience_ms = (uint64_t)local->dynamic.member_slots_ttl_ms,
-                          .is_awaited = local->slots.is_change_due,
-                          .refuses_feedback = logical_refuses_feedback(local),
-                      });
+        &slot->first_ms, &(struct slot_sight){
+                             .written = is_stale ? slot->care : here->care,
+                             .now_ms = clock_boot_ms(),
+                             .is_lost = here->is_lost,
+                             .refuses_feedback = logical_refuses_feedback(local),
+                             .needs_restart = !pg_decodes_on_standby(local->data_version),
+                             .is_change_seen = local->logical->is_change_seen,
+                         });
 }
 
 static void log_change(const struct logical_slot *slot, enum slot_care care)
@@ -146,11 +191,18 @@ static void log_change(const struct logical_slot *slot, enum slot_care care)
 
     if (why != NULL && care != SLOT_CARE_LOST) {
         log_warning("the logical slot \"%s\" is not copied, because %s", slot->name, why);
-    } else if (slot_care_is_copied(care) && !slot_care_is_copied(slot->here.care)) {
-        log_info(
-            "the logical slot \"%s\" is now copied to the replicas, which requires one restart of "
-            "each",
-            slot->name);
+    } else if (care == SLOT_CARE_COPIED && slot->here.care != SLOT_CARE_COPIED) {
+        log_info("the logical slot \"%s\" is now copied to the replicas", slot->name);
+    }
+}
+
+static void keep_word(struct local *local, struct logical_slot *slot)
+{
+    const char *word = slot->is_found ? slot_care_word(slot->care) : word_of_setting(slot);
+
+    if (slot->here.kind != LOGICAL_KIND_NONE && !slot->here.has_failover &&
+        (slot->is_ordinary || !slot->is_found) && !text_equal(slot->here.word, word)) {
+        logical_write_notes(local, slot, word, false);
     }
 }
 
@@ -180,12 +232,10 @@ void logical_judge_ordinary(struct local *local)
             slot->care = cares[i];
             local->slots_ms = 0; /* slots_uv.c names the slots that a failover would lose. */
         }
-        if (slot->is_ordinary && slot->here.kind != LOGICAL_KIND_NONE &&
-            slot->here.care != slot->care) {
-            write_care(local, slot, slot->care);
-        }
+        keep_word(local, slot);
     }
     free(cares);
+    logical->is_change_seen = logical->change_ms != 0 && logical->change_ms <= logical->began_ms;
 }
 
 /* --- A new slot is noticed within a second. --- */
@@ -219,9 +269,8 @@ void logical_probe(struct local *local)
     struct logical_probe *probe = &local->logical->probe;
     const uint64_t now_ms = clock_boot_ms();
 
-    if (probe->is_running || !local->facts.writable || !local->slots.copies_ordinary ||
-        local->slots.count == 0 || !logical_keeps_found(local) ||
-        local->facts.position.lsn == probe->lsn ||
+    if (probe->is_running || !local->facts.writable || local->slots.count == 0 ||
+        !logical_keeps_found(local) || local->facts.position.lsn == probe->lsn ||
         time_since(now_ms, probe->asked_ms) < PROBE_EVERY_MS) {
         return;
     }
@@ -229,7 +278,7 @@ void logical_probe(struct local *local)
     probe->asked_ms = now_ms;
     probe->is_running = watch_ask(
         local,
-        "SELECT pg_catalog.concat(slot_name, ' ', active)"
+        "SELECT slot_name"
         " FROM pg_catalog.pg_get_replication_slots() WHERE " LOGICAL_IS_FINISHED,
         on_probe);
 }

@@ -40,9 +40,10 @@ struct slot_copy *logical_take_copies(struct local *local, uint32_t *count)
         struct slot_copy *copy = &copies[*count];
 
         /* Another primary may not have the WAL to which it refers. */
-        if (slot->copy.size != 0 && slot->copy_epoch == local->action.epoch) {
+        if (slot->file.state.size != 0 && logical->epoch == local->action.epoch) {
             text_copy_cut(copy->name, sizeof copy->name, slot->name);
-            copy->state = slot->copy;
+            copy->state = slot->file.state;
+            logical->loaded_ms = clock_boot_ms();
             (*count)++;
         } else if (logical_site_removes(local, slot)) {
             log_info(
@@ -52,7 +53,7 @@ struct slot_copy *logical_take_copies(struct local *local, uint32_t *count)
             text_copy_cut(copies[(*count)++].name, sizeof copies->name, slot->name);
             slot->is_let_go = false;
         }
-        slot->copy.size = 0;
+        logical_forget_files(slot);
         slot->mark = LOGICAL_MARK_UNKNOWN;
     }
     /* Nothing moves or drops this slot on a standby, and with hot_standby_feedback it would hold
@@ -345,12 +346,17 @@ static void begin_settle(struct local *local)
     struct logical *logical = local->logical;
     char *question;
 
-    if (logical->running && logical->sql == NULL) {
-        step_poll(local, POLL_MS, begin_settle); /* Its statement on the watch is a short one. */
+    if (logical->running && (logical->sql == NULL || logical->is_naming)) {
+        step_poll(local, POLL_MS, begin_settle); /* Its statement is a short one. */
         return;
     }
     logical_hang_up(local);
     logical->running = false;
+    logical_close_seeds(local);
+    if (!logical_settle_claims(local)) {
+        step_poll(local, POLL_MS, begin_settle);
+        return;
+    }
     logical_take_settings(local);
     logical->has_looked = logical->has_looked && !local->action.leaves_site;
     if (!logical_must_look(local)) {

@@ -51,6 +51,18 @@ static bool is_overdue(const struct local *local, const struct logical_slot *slo
                (uint64_t)local->dynamic.member_slots_ttl_ms;
 }
 
+/* A promotion blocks the name of such a slot, unless PostgreSQL has copied it from the other site.
+ */
+static bool is_in_settings(const struct local *local, const struct logical_slot *slot)
+{
+    for (uint32_t i = 0; i < local->dynamic.permanent.count; i++) {
+        if (text_equal(local->dynamic.permanent.items[i].name, slot->name)) {
+            return !slot->here.has_failover;
+        }
+    }
+    return false;
+}
+
 /* True if the upstream has to be asked for this slot. */
 static bool judge(struct local *local, struct logical_slot *slot)
 {
@@ -58,14 +70,15 @@ static bool judge(struct local *local, struct logical_slot *slot)
     const bool was_copy = slot->there.is_tracked && !local->upstream.remote;
 
     slot->there = (struct logical_side){.kind = LOGICAL_KIND_NONE};
-    slot->copy.size = 0;
+    logical_forget_files(slot);
     if (!is_left_over(local, slot)) {
         slot->is_let_go = false;
         slot->orphan_ms = 0;
         return false;
     }
     slot->orphan_ms = slot->orphan_ms == 0 ? clock_boot_ms() : slot->orphan_ms;
-    if (was_copy || !logical_is_alive(&slot->here) || slot->here.is_unready) {
+    if (was_copy || is_in_settings(local, slot) || !logical_is_alive(&slot->here) ||
+        slot->here.is_unready) {
         let_go(local, slot);
     } else if (!slot->is_let_go && is_overdue(local, slot)) {
         log_warning(
@@ -109,15 +122,16 @@ static enum status ask(struct local *local, struct err *err)
     const enum status status = connect_there(
         local, &local->upstream, syncs ? &syncer : action_rewind_user(local), &logical_events,
         &logical->sql, err);
+    char question[512];
 
     logical->site_asked_ms = clock_boot_ms();
+    sql_print(
+        question, sizeof question,
+        "SELECT slot_name, %s FROM pg_catalog.pg_get_replication_slots() WHERE " LOGICAL_IS_USABLE,
+        logical_identity(local));
     return status != STATUS_OK
                ? status
-               : sql_query(
-                     logical->sql,
-                     "SELECT slot_name, " LOGICAL_IDENTITY
-                     " FROM pg_catalog.pg_get_replication_slots() WHERE " LOGICAL_IS_USABLE,
-                     LOCAL_QUERY_MS, on_there, local, err);
+               : sql_query(logical->sql, question, LOCAL_QUERY_MS, on_there, local, err);
 }
 
 static bool may_ask(const struct local *local)

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "base/log.h"
+#include "base/name.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -15,10 +16,15 @@
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
+#include "pgctl/version.h"
+
+#define RESTART "`" CTL_NAME " restart` of this replica"
 
 static const char waits_for_restart[] =
-    "it is waiting for a restart of this replica; the daemon restarts replicas automatically, one "
-    "at a time, unless the cluster is paused";
+    "it is waiting for a restart of this replica, which is automatic when the slot is a minute "
+    "old, at most every ten minutes; to copy it now, run " RESTART;
+static const char waits_for_consumer[] =
+    "it is copied when its consumer next advances; to copy it now, run " RESTART;
 static const char waits_for_reader[] =
     "this replica is missing the old WAL that the slot needs, until its subscriber advances";
 static const char waits_for_upstream[] = "the replica from which this one streams has no copy yet";
@@ -28,13 +34,11 @@ static const char waits_for_feedback[] =
 static const char waits_for_postgres[] =
     "PostgreSQL has not copied it; see its log, or set sync_replication_slots: off";
 
-static const char waits_for_age[] =
-    "it is copied when it is a minute old, or immediately for a switchover";
 static const char lacks_feedback[] = "hot_standby_feedback is set to off on this replica";
 static const char name_is_taken[] =
     "this replica has another logical slot with that name; drop that one";
 
-static const char lacks_room[] =
+const char logical_lacks_room[] =
     "all replication slots are in use: raise max_replication_slots and restart";
 
 /* A physical slot that waits for its copy is advanced when it keeps this much WAL in vain. */
@@ -43,14 +47,14 @@ static const char lacks_room[] =
 /* The name under which a blocked slot is kept. A name has at most 63 bytes. */
 #define KEPT_NAME "%.58s_kept"
 
-static struct logical_slot *current(struct local *local)
+struct logical_slot *logical_current(struct local *local)
 {
     return &local->logical->slots[local->logical->at];
 }
 
-static void note_failure(struct local *local, const char *why)
+void logical_note_failure(struct local *local, const char *why)
 {
-    struct logical_slot *slot = current(local);
+    struct logical_slot *slot = logical_current(local);
 
     why = watch_words_of_server(why);
     if (!text_equal(slot->why, why)) {
@@ -59,16 +63,24 @@ static void note_failure(struct local *local, const char *why)
     }
 }
 
+const char *logical_words_of(const struct sql_result *result)
+{
+    return text_equal(result->sqlstate, "53400") ? logical_lacks_room
+                                                 : watch_words_of_server(result->text);
+}
+
 static void note_refusal(struct local *local, const struct sql_result *result)
 {
-    note_failure(local, text_equal(result->sqlstate, "53400") ? lacks_room : result->text);
+    local->logical->has_lacked_room |= logical_words_of(result) == logical_lacks_room;
+    logical_note_failure(local, logical_words_of(result));
 }
 
 /* PostgreSQL would log an error for each slot in each round. */
 static bool has_room(struct local *local)
 {
-    if (current(local)->here.kind == LOGICAL_KIND_NONE && slots_lack_room(local)) {
-        note_failure(local, lacks_room);
+    if (logical_current(local)->here.kind == LOGICAL_KIND_NONE && slots_lack_room(local)) {
+        local->logical->has_lacked_room = true;
+        logical_note_failure(local, logical_lacks_room);
         return false;
     }
     return true;
@@ -123,8 +135,20 @@ static void keep_mark(struct local *local, struct logical_slot *slot)
     }
 }
 
+/* From version 16 on, PostgreSQL itself invalidates a copy that was ready once. */
+static bool stays_ready(const struct local *local, const struct logical_slot *slot)
+{
+    return pg_decodes_on_standby(local->data_version) && !slot->here.is_unready;
+}
+
 static void judge(struct local *local, struct logical_slot *slot)
 {
+    if (stays_ready(local, slot)) {
+        slot->is_ready = true;
+        slot->why[0] = '\0';
+        keep_mark(local, slot);
+        return;
+    }
     if (slot->barrier == 0) {
         slot->is_ready = false; /* It is not known yet, and what was noted still counts. */
         text_copy_cut(slot->why, sizeof slot->why, waits_for_feedback);
@@ -145,7 +169,7 @@ static void begin_anew(struct logical_slot *slot)
 static void on_statement(void *owner, const struct sql_result *result)
 {
     struct local *local = owner;
-    struct logical_slot *slot = current(local);
+    struct logical_slot *slot = logical_current(local);
 
     if (result->failure == SQL_FAILURE_AUTH) {
         (void)connect_other_way(local, local->logical->sql, result->failure, result->text);
@@ -188,15 +212,15 @@ static void on_statement(void *owner, const struct sql_result *result)
 }
 
 /* PostgreSQL works on a logical slot only in the database of the slot. The next slot may use the
- * same connection. False if the statement could not be sent. */
-static bool ask_database(struct local *local, const char *statement)
+ * same connection. */
+bool logical_ask_database(
+    struct local *local, const char *database, const char *statement, uint32_t timeout_ms,
+    sql_callback *callback)
 {
     struct logical *logical = local->logical;
-    const struct logical_slot *slot = current(local);
-    const bool exists = slot->here.database[0] != '\0';
     const struct connect_limits limits = {
         .connect_ms = LOCAL_QUERY_MS,
-        .database = exists ? slot->here.database : slot->database,
+        .database = database,
         .is_like_client = true,
     };
     enum status status = STATUS_OK;
@@ -208,12 +232,22 @@ static bool ask_database(struct local *local, const char *statement)
         status = connect_here(local, limits, &logical_events, &logical->sql, &err);
     }
     if (status != STATUS_OK ||
-        sql_query(logical->sql, statement, 0, on_statement, local, &err) != STATUS_OK) {
-        note_failure(local, err.text);
+        sql_query(logical->sql, statement, timeout_ms, callback, local, &err) != STATUS_OK) {
+        logical_note_failure(local, err.text);
         logical_hang_up(local);
         return false;
     }
     return true;
+}
+
+/* False if the statement could not be sent. */
+static bool ask_database(struct local *local, const char *statement)
+{
+    const struct logical_slot *slot = logical_current(local);
+    const bool exists = slot->here.database[0] != '\0';
+
+    return logical_ask_database(
+        local, exists ? slot->here.database : slot->database, statement, 0, on_statement);
 }
 
 static void on_placed(void *owner, const struct sql_result *result)
@@ -226,11 +260,14 @@ static void on_placed(void *owner, const struct sql_result *result)
     if (result->failure != SQL_FAILURE_NONE) {
         note_refusal(local, result);
     } else {
-        local->logical->has_placed = true;
+        const struct logical_slot *slot = logical_current(local);
+
+        /* Slots that come and go must not put off a restart for ever. */
+        local->logical->has_placed |= !slot->is_ordinary || slot->there.care == SLOT_CARE_COPIED;
         local->slots_ms = 0; /* So slots_uv.c never takes it for the new slot of a user. */
-        local->logical->is_asked |= current(local)->is_ordinary; /* It lacks its word yet. */
+        local->logical->is_asked = true; /* It lacks its notes yet. */
         if (!local->facts.in_recovery) {
-            current(local)->why[0] = '\0'; /* It may be from its time as a standby. */
+            logical_current(local)->why[0] = '\0'; /* It may be from its time as a standby. */
         }
     }
     local->logical->at++;
@@ -249,6 +286,12 @@ void logical_add_place(const char *name, bool keeps_wal, struct text *sql)
     ASSERT(!text_overflowed(sql));
 }
 
+/* The feedback for a copy would hold back VACUUM on the primary by the whole delay. */
+static bool is_left_out(const struct local *local)
+{
+    return local->slots.needs_no_copies && local->facts.has_apply_delay;
+}
+
 static const char *why_replaced(const struct local *local, const struct logical_slot *slot)
 {
     const char *why = slot->is_ordinary ? slot_care_why_left_out(slot->there.care) : NULL;
@@ -259,13 +302,16 @@ static const char *why_replaced(const struct local *local, const struct logical_
     if (slot->is_ordinary && logical_refuses_feedback(local)) {
         return lacks_feedback;
     }
+    if (is_left_out(local)) {
+        return "this replica is delayed and never takes over";
+    }
     return why != NULL ? why : "it has lost its WAL, or the primary now has a different slot";
 }
 
 /* False if no statement was sent. In a pause a standby drops no slot that keeps WAL. */
 static bool place(struct local *local, bool keeps_wal)
 {
-    const struct logical_slot *slot = current(local);
+    const struct logical_slot *slot = logical_current(local);
     const bool loses_wal =
         slot->here.kind == LOGICAL_KIND_LOGICAL || logical_keeps_wal(&slot->here);
     char statement[LOGICAL_PLACE_BYTES];
@@ -278,7 +324,7 @@ static bool place(struct local *local, bool keeps_wal)
     logical_hang_up(
         local); /* A promotion takes a round with a connection for one that it can end. */
     text_init(&sql, statement, sizeof statement);
-    if (slot->is_ordinary && slot->here.kind == LOGICAL_KIND_NONE) {
+    if (slot->is_found && slot->here.kind == LOGICAL_KIND_NONE) {
         /* The last look may have passed over a user's own slot of this name. */
         text_addf(
             &sql, "SELECT pg_catalog.pg_create_physical_replication_slot('%s', %s)", slot->name,
@@ -287,7 +333,7 @@ static bool place(struct local *local, bool keeps_wal)
         logical_add_place(slot->name, keeps_wal, &sql);
     }
     if (sql_query(local->watch, statement, LOCAL_QUERY_MS, on_placed, local, &err) != STATUS_OK) {
-        note_failure(local, err.text);
+        logical_note_failure(local, err.text);
         return false;
     }
     if (slot->here.kind == LOGICAL_KIND_LOGICAL) {
@@ -316,12 +362,11 @@ static bool make(struct local *local, const struct logical_slot *slot)
     return true;
 }
 
-/* Never past what the subscriber has confirmed, and never past what is replayed here. PostgreSQL
+/* Never past what the subscriber has confirmed. PostgreSQL stops at what is replayed here, and
  * would log some lines each time. */
 static bool move(struct local *local, const struct logical_slot *slot)
 {
-    const uint64_t target = u64_max(
-        slot->here.confirmed_lsn, u64_min(slot->there.confirmed_lsn, local->facts.replayed_lsn));
+    const uint64_t target = u64_max(slot->here.confirmed_lsn, slot->there.confirmed_lsn);
     char advance[160];
     char statement[640];
     char lsn[PG_LSN_TEXT_SIZE];
@@ -343,7 +388,8 @@ static bool move(struct local *local, const struct logical_slot *slot)
 static bool is_moved(const struct local *local, const struct logical_slot *slot)
 {
     return slot->here.confirmed_lsn > local->facts.replayed_lsn ||
-           (logical_is_ready(slot) && slot->here.confirmed_lsn >= slot->there.confirmed_lsn);
+           (logical_is_ready(slot) && slot->here.confirmed_lsn >= slot->there.confirmed_lsn &&
+            !slot->here.is_expiring);
 }
 
 /* Each start and each new primary brings a new barrier. A copy that was ready before and has passed
@@ -351,24 +397,40 @@ static bool is_moved(const struct local *local, const struct logical_slot *slot)
 static bool is_still_ready(const struct local *local, const struct logical_slot *slot)
 {
     return !slot->here.is_unready && slot->here.confirmed_lsn <= local->facts.replayed_lsn &&
-           slot->barrier != 0 && slot_xid_reaches(slot->here.catalog_xmin, slot->barrier);
+           (stays_ready(local, slot) ||
+            (slot->barrier != 0 && slot_xid_reaches(slot->here.catalog_xmin, slot->barrier)));
 }
 
-/* The physical slot has kept all WAL that the copy needs, and this replica has come to where the
- * subscriber is. */
-static void look_at_copy(const struct local *local, struct logical_slot *slot)
+void logical_forget_files(struct logical_slot *slot)
 {
-    if (slot->copy.size != 0 && slot->copy.restart_lsn >= slot->here.restart_lsn &&
-        slot->there.confirmed_lsn <= local->facts.replayed_lsn) {
-        slot->copy_epoch = local->upstream.epoch;
-        text_copy_cut(
-            slot->why, sizeof slot->why,
-            slot->is_ordinary && !slot_care_is_copied(slot->there.care) ? waits_for_age
-                                                                        : waits_for_restart);
-        return;
+    slot->file.state.size = slot->next_file.state.size = 0;
+}
+
+/* A file can be loaded if the physical slot has kept all WAL that it needs, and this replica has
+ * replayed up to it. Under load the newest file is always ahead, so it is kept until then. */
+static void look_at_files(const struct local *local, struct logical_slot *slot)
+{
+    const char *unseeded = logical_why_unseeded(local, slot);
+    const char *why = logical_uses_seed(local, slot) ? waits_for_consumer : waits_for_restart;
+
+    if (slot->next_file.state.restart_lsn < slot->here.restart_lsn) {
+        slot->next_file.state.size = 0;
     }
-    slot->copy.size = 0;
-    text_copy_cut(slot->why, sizeof slot->why, waits_for_reader);
+    if (slot->next_file.state.size != 0 &&
+        slot->next_file.confirmed_lsn <= local->facts.replayed_lsn) {
+        slot->file = slot->next_file;
+        slot->next_file.state.size = 0;
+    }
+    if (slot->file.state.restart_lsn < slot->here.restart_lsn) {
+        slot->file.state.size = 0;
+    }
+    if (slot->file.state.size == 0 && slot->next_file.state.size == 0) {
+        why = waits_for_reader;
+    }
+    if (slot->failed_ms == 0 ||
+        time_since(clock_boot_ms(), slot->failed_ms) > 2 * LOGICAL_RETRY_MS) {
+        text_copy_cut(slot->why, sizeof slot->why, unseeded != NULL ? unseeded : why);
+    }
 }
 
 static void on_advanced(void *owner, const struct sql_result *result)
@@ -385,21 +447,28 @@ static void on_advanced(void *owner, const struct sql_result *result)
     logical_next_slot(local);
 }
 
-/* The copy may never come, as on a delayed replica. It needs no older WAL than the original. */
+static uint64_t oldest_lsn(const struct logical_file *file)
+{
+    return file->state.size != 0 ? file->state.restart_lsn : UINT64_MAX;
+}
+
+/* The copy may never come. It needs no older WAL than the original, or than a file of that. */
 static bool advance_place(struct local *local, const struct logical_slot *slot)
 {
-    struct slot_step step = {
-        .verb = SLOT_MOVE, .lsn = u64_min(slot->there.restart_lsn, local->facts.replayed_lsn)};
-    char statement[1024];
-    struct text sql;
+    const uint64_t needed_lsn = u64_min(
+        u64_min(slot->there.restart_lsn, local->facts.replayed_lsn),
+        u64_min(oldest_lsn(&slot->file), oldest_lsn(&slot->next_file)));
+    char lsn[PG_LSN_TEXT_SIZE];
+    char statement[192];
 
-    if (step.lsn < slot->here.restart_lsn + SPARE_BYTES) {
+    if (needed_lsn < slot->here.restart_lsn + SPARE_BYTES && !slot->here.is_expiring) {
         return false;
     }
     logical_hang_up(local);
-    text_copy_cut(step.name, sizeof step.name, slot->name);
-    text_init(&sql, statement, sizeof statement);
-    slots_add_statement(&step, &sql);
+    pg_lsn_print(u64_max(needed_lsn, slot->here.restart_lsn), lsn);
+    sql_print(
+        statement, sizeof statement, "SELECT pg_catalog.pg_replication_slot_advance('%s', '%s')",
+        slot->name, lsn);
     return watch_ask(local, statement, on_advanced);
 }
 
@@ -421,7 +490,7 @@ bool logical_is_awaited(const struct local *local, const struct logical_slot *sl
 /* A physical slot keeps WAL only while a copy is to be made. */
 static bool release_wal(struct local *local, struct logical_slot *slot)
 {
-    slot->copy.size = 0;
+    logical_forget_files(slot);
     return logical_keeps_wal(&slot->here) && place(local, false);
 }
 
@@ -433,7 +502,7 @@ static bool holds_only_name(const struct local *local, const struct logical_slot
                                !logical_is_awaited(local, slot);
 
     return slot->is_ordinary && slot->there.is_tracked &&
-           (!slot_care_keeps_wal(slot->there.care) || logical_refuses_feedback(local) ||
+           (!slot_care_is_copied(slot->there.care) || logical_refuses_feedback(local) ||
             has_no_source);
 }
 
@@ -443,7 +512,7 @@ static bool hold_name(struct local *local, struct logical_slot *slot)
     const uint64_t now_ms = clock_boot_ms();
     const bool refuses = logical_refuses_feedback(local);
 
-    slot->copy.size = 0;
+    logical_forget_files(slot);
     slot->is_ready = false;
     slot->mark = LOGICAL_MARK_UNKNOWN;
     text_copy_cut(slot->why, sizeof slot->why, refuses ? lacks_feedback : waits_for_upstream);
@@ -455,23 +524,30 @@ static bool hold_name(struct local *local, struct logical_slot *slot)
            place(local, false);
 }
 
-/* A copy also has to agree with its original on `failover`. */
+bool logical_gets_copy(const struct local *local, const struct logical_slot *slot)
+{
+    return !local->slots.needs_no_copies && !slot->is_let_go &&
+           (!slot->is_found || slot->there.is_tracked) && !logical_is_postgres_job(local, slot) &&
+           !holds_only_name(local, slot);
+}
+
+/* A note can stand for the flag `failover`, but nothing can take that flag from a copy. */
 static bool is_same(const struct logical_slot *slot)
 {
     return text_equal(slot->here.identity, slot->there.identity) &&
-           (!slot->is_found || (slot->here.care != SLOT_CARE_NONE) == slot->is_ordinary);
+           (!slot->here.has_failover || slot->here.lacks_flag || slot->there.has_failover);
 }
 
 /* True if a statement was sent for this slot. */
 static bool tend_copy(struct local *local, struct logical_slot *slot)
 {
     slot->care = SLOT_CARE_NONE;
-    slot->watch = (struct slot_watch){.first_ms = 0};
+    slot->first_ms = 0;
     time_watch(&slot->lost_ms, slot->there.care == SLOT_CARE_LOST, clock_boot_ms());
     slot->was_passed = slot->must_block =
         false; /* The next primary cannot know when it is mended. */
     if (logical_is_let_go(local, slot) || logical_is_postgres_job(local, slot)) {
-        slot->copy.size = 0;
+        logical_forget_files(slot);
         slot->is_ready =
             slot->here.is_synced && !slot->here.is_temporary && logical_is_alive(&slot->here);
         text_copy_cut(
@@ -481,10 +557,14 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
                                       : waits_for_postgres);
         return false;
     }
-    logical_mirror_care(local, slot);
+    logical_mirror_notes(local, slot);
     /* A copy that is there already costs no restart, and the tag may be taken away again. */
     if (local->slots.needs_no_copies && slot->here.kind != LOGICAL_KIND_LOGICAL) {
         return release_wal(local, slot);
+    }
+    if (is_left_out(local)) {
+        slot->is_ready = false;
+        return place(local, false);
     }
     if (holds_only_name(local, slot)) {
         return hold_name(local, slot);
@@ -499,12 +579,14 @@ static bool tend_copy(struct local *local, struct logical_slot *slot)
         return release_wal(local, slot);
     }
     if (logical_keeps_wal(&slot->here)) {
-        look_at_copy(local, slot);
-        return advance_place(local, slot);
+        look_at_files(local, slot);
+        return logical_copy_from_seed(local, slot) || advance_place(local, slot);
     }
+    logical_forget_files(slot);
     if (slot->here.kind != LOGICAL_KIND_LOGICAL || slot->here.is_lost || !is_same(slot)) {
         slot->is_ready = false;
         slot->mark = LOGICAL_MARK_UNKNOWN;
+        slot->barrier = 0;
         return place(local, true);
     }
     if (!slot->is_ready && is_still_ready(local, slot)) {
@@ -547,22 +629,27 @@ static bool keep_and_block(struct local *local, struct logical_slot *slot)
 /* This also blocks the names that the promotion could not block. */
 static bool tend_own(struct local *local, struct logical_slot *slot)
 {
-    slot->copy.size = 0;
+    logical_forget_files(slot);
     slot->is_ready = slot->is_let_go = false;
     slot->mark = LOGICAL_MARK_UNKNOWN;
     slot->there = (struct logical_side){.kind = LOGICAL_KIND_NONE};
     slot->orphan_ms = slot->unready_ms = slot->lost_ms = 0;
     if (slot->here.kind == LOGICAL_KIND_NONE) {
         slot->was_passed = false;
-        return slot->must_block ? place(local, false) : !slot->is_found && make(local, slot);
+        return slot->must_block
+                   ? place(local, false)
+                   : !slot->is_found && !logical_awaits_seeds(local, slot) && make(local, slot);
     }
     slot->why[0] = '\0';
     if (slot->here.kind == LOGICAL_KIND_PHYSICAL) {
         slot->must_block = slot->tried_to_keep = false;
         return false;
     }
-    return (slot->here.is_unready || slot->must_block) &&
-           (slot->here.is_synced ? keep_and_block(local, slot) : place(local, false));
+    if (slot->here.is_unready || slot->must_block) {
+        return slot->here.is_synced ? keep_and_block(local, slot) : place(local, false);
+    }
+    return slot->here.lacks_flag && !slot->here.is_lost && slot->pending_notes == 0 &&
+           logical_set_failover(local, slot);
 }
 
 void logical_next_slot(struct local *local)
@@ -570,7 +657,7 @@ void logical_next_slot(struct local *local)
     struct logical *logical = local->logical;
 
     while (logical->at < logical->count) {
-        struct logical_slot *slot = current(local);
+        struct logical_slot *slot = logical_current(local);
 
         if (slot->is_found && slot->here.kind == LOGICAL_KIND_PHYSICAL && !slot->here.is_unready &&
             (!slot->is_ordinary || slot->here.care != SLOT_CARE_NONE)) {
@@ -580,6 +667,9 @@ void logical_next_slot(struct local *local)
             return;
         }
         logical->at++;
+    }
+    if (local->facts.in_recovery) {
+        logical_tend_seeds(local);
     }
     logical_end_round(local);
 }

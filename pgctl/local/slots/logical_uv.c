@@ -1,14 +1,17 @@
 /*
  * Logical slots that survive a failover.
  *
- * The primary makes the logical slots of the settings. Each standby has a copy, which it moves to
- * where the subscriber is. PostgreSQL has no statement for this, so a copy is made in four steps:
+ * The primary makes the logical slots of the settings. Each standby that may take over has a copy
+ * of each lasting slot, which it moves to where the subscriber is. It first makes a physical slot
+ * of the same name, which holds the name and keeps the WAL for the copy.
  *
- * 1. The standby makes a physical slot of the same name. It keeps the WAL for the copy.
- * 2. As soon as the slot of the primary needs no older WAL than that, its file is read there.
- * 3. At its next start PostgreSQL finds this file in place of the physical slot; see start_uv.c.
- *    ha/ chooses the moment.
- * 4. The copy is ready when it has passed all rows of the catalogue that the primary may have
+ * From PostgreSQL 16 on, the copy comes from a seed as soon as the subscriber has passed that; see
+ * logical_seed_uv.c. The other way is to copy the file of the slot, which needs no subscriber:
+ *
+ * 1. As soon as the original needs no older WAL than the physical slot, its file is read.
+ * 2. At its next start PostgreSQL finds this file in place of the physical slot; see start_uv.c.
+ *    logical_report_uv.c says whether that is worth a restart, and ha/ chooses the moment.
+ * 3. The copy is ready when it has passed all rows of the catalogue that the primary may have
  *    removed before it knew of the copy. After that, hot_standby_feedback keeps them.
  *
  * Everything that must be remembered is in the directory of the slot. So the daemon may die between
@@ -52,10 +55,8 @@
 
 LOCAL_STATE(logical);
 
-#define EVERY_MS   5000
-#define HURRY_MS   1000  /* While a copy is not ready, or subscribers come to a new primary. */
-#define RETURN_MS  60000 /* Subscribers have found a new primary by then. */
-#define PATIENT_MS 30000 /* A copy that is not ready for this long is worth a word. */
+#define HURRY_MS  1000  /* While a copy is not ready, or subscribers come to a new primary. */
+#define RETURN_MS 60000 /* Subscribers have found a new primary by then. */
 
 /* --- The slots of the settings. --- */
 
@@ -122,6 +123,9 @@ void logical_take_settings(struct local *local)
             known->is_found = known->is_ordinary = known->is_let_go = false;
             known->orphan_ms = 0;
             *slot = *known;
+            known->here.kind = LOGICAL_KIND_NONE;
+        } else {
+            slot->listed_ms = clock_boot_ms();
         }
         text_copy_cut(slot->name, sizeof slot->name, wanted->name);
         text_copy_cut(slot->database, sizeof slot->database, wanted->database);
@@ -129,11 +133,12 @@ void logical_take_settings(struct local *local)
         slot++;
     }
     for (uint32_t i = 0; i < logical->count && logical_keeps_found(local); i++) {
-        if (logical->slots[i].is_found) {
-            slots[count++] = logical->slots[i];
+        if (logical->slots[i].is_found || logical->slots[i].here.kind == LOGICAL_KIND_LOGICAL) {
+            slots[count] = logical->slots[i];
+            slots[count++].is_found = true;
         }
     }
-    /* A slot that has left the settings is found again. */
+    /* A slot that has left the settings keeps its copies, like any other. */
     logical->has_looked =
         logical->has_looked && logical_keeps_found(local) && logical->names_crc == names_crc;
     free(logical->slots);
@@ -220,157 +225,13 @@ bool logical_is_ready(const struct logical_slot *slot)
     return slot->here.kind == LOGICAL_KIND_LOGICAL && slot->is_ready;
 }
 
-/* Somebody has made the slot by hand, or changed the settings after it was made. */
-static bool is_as_set(const struct logical_slot *slot)
-{
-    const size_t length = strlen(slot->plugin);
-
-    return slot->is_found || slot->here.database[0] == '\0' ||
-           (text_equal(slot->here.database, slot->database) &&
-            text_starts_with(slot->here.identity, slot->plugin) &&
-            slot->here.identity[length] == ' ');
-}
-
-static void explain_primary(const struct logical_slot *slot, struct findings *found)
-{
-    if (slot->why[0] != '\0') {
-        findings_add(found, FINDING_SLOT_NOT_MADE, slot->name, slot->why);
-    } else if (slot->here.kind == LOGICAL_KIND_PHYSICAL) {
-        findings_add(found, FINDING_SLOT_LOST_IN_FAILOVER, slot->name);
-    } else if (slot->here.is_lost) {
-        findings_add(found, FINDING_SLOT_LOST_WAL, slot->name);
-    } else if (slot->was_passed) {
-        findings_add(found, FINDING_SUBSCRIBER_AHEAD, slot->name);
-    } else if (!is_as_set(slot)) {
-        findings_add(found, FINDING_SLOT_DIFFERS, slot->name);
-    }
-}
-
-static bool is_lacking(const struct local *local, const struct logical_slot *slot)
-{
-    if (slot->is_ordinary) {
-        return !local->slots.needs_no_copies && slot_care_expects_copy(slot->there.care) &&
-               !logical_is_ready(slot);
-    }
-    return !local->slots.needs_no_copies && (!slot->is_found || slot->there.is_tracked) &&
-           (logical_is_alive(&slot->there) || logical_is_awaited(local, slot)) &&
-           !logical_is_ready(slot);
-}
-
-static void explain_standby(
-    const struct local *local, struct logical_slot *slot, struct findings *found)
-{
-    const uint64_t now_ms = clock_boot_ms();
-
-    if (!is_lacking(local, slot)) {
-        logical_explain_found(local, slot, found);
-        slot->unready_ms = 0;
-        return;
-    }
-    slot->unready_ms = slot->unready_ms == 0 ? now_ms : slot->unready_ms;
-    /* Without a reason of its own, the upstream has not answered: see explain_trouble(). */
-    if (slot->why[0] != '\0' && time_since(now_ms, slot->unready_ms) >= PATIENT_MS) {
-        findings_add(found, FINDING_SLOT_COPY_FAILS, slot->name, slot->why);
-    }
-}
-
-/* As long as it is not known which slots there are, none can be relied on. */
-static bool explain_trouble(const struct local *local, struct findings *found)
-{
-    const struct logical *logical = local->logical;
-
-    if (logical->trouble_ms == 0 || logical->stays_ready) {
-        return false;
-    }
-    if (time_since(clock_boot_ms(), logical->trouble_ms) >= PATIENT_MS) {
-        findings_add(
-            found, FINDING_SLOTS_UNTOLD, local->upstream.name,
-            watch_words_of_server(logical->trouble));
-    }
-    return true;
-}
-
-/* The round stands still meanwhile, for as long as the oldest transaction lasts. */
-static void explain_making(struct local *local)
-{
-    const struct logical *logical = local->logical;
-
-    if (logical->making_ms != 0 && time_since(clock_boot_ms(), logical->making_ms) >= EVERY_MS) {
-        (void)problem_set(local, FINDING_SLOT_WAITS, logical->slots[logical->at].name);
-    }
-}
-
-/* An ordinary slot that is new causes no restart, but a restart loads its copy too. */
-static bool needs_restart(const struct logical_slot *slot)
-{
-    return slot->copy.size != 0 && (!slot->is_ordinary || slot_care_is_copied(slot->there.care));
-}
-
-/* True if each slot that this primary has, or that this standby lacks, is ordinary and idle. */
-static bool are_idle(const struct local *local)
-{
-    for (uint32_t i = 0; i < local->logical->count; i++) {
-        const struct logical_slot *slot = &local->logical->slots[i];
-        const bool in_recovery = local->facts.in_recovery;
-
-        if ((!in_recovery || is_lacking(local, slot)) &&
-            (!slot->is_ordinary ||
-             slot_care_is_needed(in_recovery ? slot->there.care : slot->care))) {
-            return false;
-        }
-    }
-    return local->logical->count > 0;
-}
-
-static void tell(struct local *local)
-{
-    struct logical *logical = local->logical;
-    struct pg_facts *facts = &local->facts;
-    const bool has_copies = facts->in_recovery && !logical_is_in_standby_cluster(local);
-    struct findings found = {0};
-
-    if (!facts->in_recovery) {
-        found = logical->wait.found;
-    }
-    facts->slots_wait = facts->slots_consumed = false;
-    facts->slots_unready = has_copies && !local->slots.needs_no_copies &&
-                           (explain_trouble(local, &found) || logical_lacks_news(local));
-    facts->slots_idle = !facts->slots_unready && are_idle(local);
-    facts->slots_ready = has_copies && logical->count > 0;
-    for (uint32_t i = 0; i < logical->count; i++) {
-        struct logical_slot *slot = &logical->slots[i];
-
-        if (has_copies) {
-            explain_standby(local, slot, &found);
-            facts->slots_wait = facts->slots_wait || needs_restart(slot);
-            facts->slots_unready = facts->slots_unready || is_lacking(local, slot);
-        } else if (facts->in_recovery) {
-            facts->slots_wait = logical_site_explain(local, slot, &found) || facts->slots_wait;
-        } else {
-            explain_primary(slot, &found);
-            facts->slots_consumed = facts->slots_consumed || slot_care_is_needed(slot->care);
-        }
-    }
-    /* One restart should bring all copies, and more of them may be a round behind. */
-    facts->slots_wait = facts->slots_wait && !logical->has_placed;
-    if (facts->slots_wait && logical->working_pid != 0) {
-        facts->slots_wait = false;
-        findings_add(
-            &found, has_copies ? FINDING_SLOT_RESTART_WAITS : FINDING_SLOT_REMOVAL_WAITS,
-            finding_number(logical->working_pid));
-    }
-    facts->slots_ready = facts->slots_ready && !facts->slots_unready;
-    (void)problem_tell(local, TOPIC_SLOTS, &found);
-    local_flush(local);
-}
-
 void logical_end_round(struct local *local)
 {
     logical_hang_up(local);
-    local->logical->running = false;
+    local->logical->running = local->logical->is_naming = false;
     local->logical->ended_ms = clock_boot_ms();
     if (watch_is_up(local) && !local->busy) {
-        tell(local);
+        logical_report(local);
     }
 }
 
@@ -394,6 +255,16 @@ uint64_t logical_read_lsn(const struct sql_result *result, uint32_t row, uint32_
     return cell != NULL && pg_lsn_parse(cell, &lsn) ? lsn : 0;
 }
 
+#define TWO_PHASE " two_phase"
+
+const char *logical_identity(const struct local *local)
+{
+    return pg_has_two_phase_slots(local->data_version)
+               ? "pg_catalog.concat(plugin, ' ', datoid, CASE WHEN two_phase THEN '" TWO_PHASE
+                 "' END)"
+               : "pg_catalog.concat(plugin, ' ', datoid)";
+}
+
 enum column {
     COLUMN_NAME,
     COLUMN_PLUGIN,
@@ -409,10 +280,12 @@ enum column {
     COLUMN_FAILOVER,
     COLUMN_ACTIVE,
     COLUMN_CARE,
+    COLUMN_LACKS_FLAG,
     COLUMN_STATE, /* Of the server that is followed. */
     COLUMN_SNAPSHOT,
     COLUMN_AHEAD = COLUMN_STATE, /* Of this server. */
     COLUMN_NO_FEEDBACK,
+    COLUMN_EXPIRING,
 };
 
 static bool read_flag(const struct sql_result *result, uint32_t row, enum column column)
@@ -420,18 +293,13 @@ static bool read_flag(const struct sql_result *result, uint32_t row, enum column
     return text_equal(sql_cell(result, row, column), "t");
 }
 
-/* Beside an older member no slot gets its first word, but one that has a word keeps its copies. A
- * slot here that has a word stays in the list even if it is ignored by now. Then the primary
+/* A slot here that has a word stays in the list even if it is ignored by now. Then the primary
  * removes that word, and a standby its copy. */
 static enum slot_care read_care(
     const struct local *local, const char *word, const struct logical_side *side, bool is_here)
 {
-    const enum slot_care care = slot_care_read(word);
-    const bool is_wanted =
-        side->may_keep && (local->slots.copies_ordinary || care != SLOT_CARE_UNJUDGED);
-
-    return is_wanted || (is_here && care != SLOT_CARE_UNJUDGED && logical_keeps_found(local))
-               ? care
+    return side->may_keep || (is_here && side->word[0] != '\0' && logical_keeps_found(local))
+               ? slot_care_read(word)
                : SLOT_CARE_NONE;
 }
 
@@ -445,7 +313,7 @@ static struct logical_slot *read_side(
     const char *plugin = sql_cell(result, row, COLUMN_PLUGIN);
     const char *xmin = sql_cell(result, row, COLUMN_CATALOG_XMIN);
     const char *database = sql_cell(result, row, COLUMN_DATABASE);
-    const bool has_failover = read_flag(result, row, COLUMN_FAILOVER);
+    const char *word = sql_cell(result, row, COLUMN_CARE);
     struct logical_slot *slot = logical_find(local->logical, name);
 
     side->kind = plugin != NULL ? LOGICAL_KIND_LOGICAL : LOGICAL_KIND_PHYSICAL;
@@ -460,17 +328,22 @@ static struct logical_slot *read_side(
     side->is_active = read_flag(result, row, COLUMN_ACTIVE);
     side->may_keep = plugin != NULL ? logical_may_keep(local, name, plugin, database)
                                     : logical_keeps_found(local);
-    side->care = has_failover ? SLOT_CARE_NONE
-                              : read_care(local, sql_cell(result, row, COLUMN_CARE), side, is_here);
+    side->is_expiring = is_here && read_flag(result, row, COLUMN_EXPIRING);
+    side->has_two_phase = text_ends_with(side->identity, TWO_PHASE);
+    side->has_failover = read_flag(result, row, COLUMN_FAILOVER);
+    side->lacks_flag = read_flag(result, row, COLUMN_LACKS_FLAG);
+    text_copy_cut(side->word, sizeof side->word, word != NULL ? word : "");
+    side->care = side->has_failover ? SLOT_CARE_NONE : read_care(local, word, side, is_here);
     side->is_tracked = side->care != SLOT_CARE_NONE ||
-                       (side->may_keep && (plugin != NULL ? has_failover : side->is_unready));
+                       (side->may_keep && (side->has_failover || side->is_unready));
+    text_copy_cut(side->plugin, sizeof side->plugin, plugin != NULL ? plugin : "");
     text_copy_cut(side->database, sizeof side->database, database != NULL ? database : "");
     return slot == NULL && side->is_tracked ? logical_add_found(local->logical, name) : slot;
 }
 
 static bool wants_copy(const struct logical_slot *slot)
 {
-    return logical_keeps_wal(&slot->here);
+    return logical_keeps_wal(&slot->here) && slot->next_file.state.size == 0;
 }
 
 /* A row for each slot of this server, or of the one that is followed. */
@@ -480,11 +353,13 @@ static void add_question(const struct local *local, bool is_here, struct text *s
 
     text_addf(
         sql,
-        "SELECT slot_name, plugin, " LOGICAL_IDENTITY ", catalog_xmin,"
+        "SELECT slot_name, plugin, %s, catalog_xmin,"
         " restart_lsn, confirmed_flush_lsn,"
         " coalesce(wal_status OPERATOR(pg_catalog.=) 'lost', false),"
-        " " LOGICAL_IS_UNREADY ", %s, " LOGICAL_DATABASE ", temporary, %s, active, " LOGICAL_CARE,
-        syncs ? "synced" : "false", syncs ? LOGICAL_HAS_FAILOVER : "false");
+        " " LOGICAL_IS_UNREADY ", %s, " LOGICAL_DATABASE ", temporary, %s, active, " LOGICAL_CARE
+        ", " LOGICAL_HAS_NOTE(FILES_FAILOVER_NAME),
+        logical_identity(local), syncs ? "synced" : "false",
+        syncs ? LOGICAL_HAS_FAILOVER : "false");
     if (!is_here) {
         text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
         add_names(local->logical, wants_copy, sql);
@@ -507,7 +382,14 @@ static void add_question(const struct local *local, bool is_here, struct text *s
                  " OPERATOR(pg_catalog.>) pg_catalog.pg_current_wal_insert_lsn() END,"
                  " (SELECT setting OPERATOR(pg_catalog.=) 'off' AND sourcefile IS NOT NULL"
                  " FROM pg_catalog.pg_settings"
-                 " WHERE name OPERATOR(pg_catalog.=) 'hot_standby_feedback')");
+                 " WHERE name OPERATOR(pg_catalog.=) 'hot_standby_feedback'), ");
+        text_add(
+            sql, pg_has_idle_slot_timeout(local->data_version)
+                     ? "coalesce(pg_catalog.now() OPERATOR(pg_catalog.-) inactive_since"
+                       " OPERATOR(pg_catalog.>) (NULLIF(pg_catalog.current_setting("
+                       "'idle_replication_slot_timeout'), '0')::pg_catalog.interval"
+                       " OPERATOR(pg_catalog./) 4), false)"
+                     : "false");
     }
     text_add(sql, " FROM pg_catalog.pg_get_replication_slots()");
 }
@@ -515,7 +397,7 @@ static void add_question(const struct local *local, bool is_here, struct text *s
 static char *make_question(const struct local *local, bool is_here)
 {
     /* The question has the names of all slots twice, each in quotes and with a comma. */
-    const size_t size = 4096 + (size_t)local->logical->count * 2 * (PG_NAME_SIZE + 4);
+    const size_t size = 8192 + (size_t)local->logical->count * 2 * (PG_NAME_SIZE + 4);
     char *data = malloc(size);
     struct text sql;
 
@@ -546,12 +428,14 @@ static enum status ask(
 /*
  * The server that is followed keeps all rows that our own slot there names. So from now on nothing
  * is removed that a copy needs which has come to where the original is now.
+ *
+ * PostgreSQL never moves that slot back, so it may be ahead of the copy of an idle original. The
+ * original itself keeps those rows, until its subscriber has confirmed all changes that need them.
  */
 static void set_barrier(struct logical_slot *slot, uint32_t kept_xmin)
 {
-    const bool is_kept = kept_xmin != 0 && slot->here.kind == LOGICAL_KIND_LOGICAL &&
-                         slot->there.kind == LOGICAL_KIND_LOGICAL && !slot->there.is_unready &&
-                         slot_xid_reaches(slot->here.catalog_xmin, kept_xmin);
+    const bool is_kept = slot->here.kind == LOGICAL_KIND_LOGICAL &&
+                         slot->there.kind == LOGICAL_KIND_LOGICAL && !slot->there.is_unready;
 
     if (kept_xmin == 0) {
         slot->barrier = 0; /* It has lost our slot, or does not hear from it. */
@@ -607,7 +491,7 @@ static void take_failure(struct local *local, const struct sql_result *result)
     logical_note_trouble(local, result->text);
     logical->trouble_ms = logical->trouble_ms == 0 ? now_ms : logical->trouble_ms;
     logical->stays_ready = !local->facts.slots_unready && may_have_died(result->failure) &&
-                           time_since(now_ms, logical->trouble_ms) < PATIENT_MS;
+                           time_since(now_ms, logical->trouble_ms) < LOGICAL_PATIENT_MS;
     if (!logical->stays_ready) {
         forget_barriers(logical);
     }
@@ -617,6 +501,30 @@ static void take_failure(struct local *local, const struct sql_result *result)
 static bool has_slots(const struct local *local)
 {
     return local->logical->count > 0 || local->slots.failover_slots != 0;
+}
+
+/* The slot may have moved on between the two reads, and is then asked for again. */
+static void take_file(struct logical_slot *slot, const struct sql_result *result, uint32_t row)
+{
+    struct logical_file *file = &slot->next_file;
+
+    if (!slot_state_read(sql_cell(result, row, COLUMN_STATE), slot->name, &file->state)) {
+        log_warning("could not parse the file of the logical slot \"%s\"", slot->name);
+    }
+    if (file->state.restart_lsn != slot->there.restart_lsn ||
+        !slot_state_add_snapshot(sql_cell(result, row, COLUMN_SNAPSHOT), &file->state)) {
+        file->state.size = 0;
+    }
+    file->confirmed_lsn = slot->there.confirmed_lsn;
+}
+
+static void take_there(struct logical_slot *slot, const struct logical_side *side)
+{
+    if (!text_equal(slot->there.identity, side->identity) || slot->first_lsn == 0) {
+        logical_forget_files(slot);
+        slot->first_lsn = side->confirmed_lsn;
+    }
+    slot->there = *side;
 }
 
 static void on_there(void *owner, const struct sql_result *result)
@@ -642,28 +550,25 @@ static void on_there(void *owner, const struct sql_result *result)
     logical->trouble_ms = 0;
     own_name(local, own);
     for (uint32_t i = 0; i < logical->count; i++) {
-        logical->slots[i].there = (struct logical_side){.kind = LOGICAL_KIND_NONE};
-        logical->slots[i].copy.size = 0;
+        logical->slots[i].there.kind = LOGICAL_KIND_NONE;
     }
     for (uint32_t i = 0; i < result->row_count; i++) {
-        const char *name = sql_cell(result, i, COLUMN_NAME);
-        const char *state = sql_cell(result, i, COLUMN_STATE);
         struct logical_side side;
         struct logical_slot *slot = read_side(local, result, i, false, &side);
 
-        if (text_equal(name, own)) {
+        if (text_equal(sql_cell(result, i, COLUMN_NAME), own)) {
             kept_xmin = side.catalog_xmin;
         } else if (slot != NULL) {
-            slot->there = side;
-            if (state != NULL && slot->there.kind == LOGICAL_KIND_LOGICAL &&
-                !slot_state_read(state, name, &slot->copy)) {
-                log_warning("could not parse the file of the logical slot \"%s\"", name);
+            take_there(slot, &side);
+            if (sql_cell(result, i, COLUMN_STATE) != NULL && logical_is_alive(&side) &&
+                side.confirmed_lsn != 0) {
+                take_file(slot, result, i);
             }
-            /* It may have moved on between the two, and is asked for again soon. */
-            if (slot->copy.restart_lsn != slot->there.restart_lsn ||
-                !slot_state_add_snapshot(sql_cell(result, i, COLUMN_SNAPSHOT), &slot->copy)) {
-                slot->copy.size = 0;
-            }
+        }
+    }
+    for (uint32_t i = 0; i < logical->count; i++) {
+        if (logical->slots[i].there.kind == LOGICAL_KIND_NONE) {
+            take_there(&logical->slots[i], &(struct logical_side){.kind = LOGICAL_KIND_NONE});
         }
     }
     logical_sum_up_found(local);
@@ -681,7 +586,12 @@ void logical_ask_there(struct local *local)
     if (logical->epoch != local->upstream.epoch || logical->node != local->upstream.node) {
         logical->epoch = local->upstream.epoch;
         logical->node = local->upstream.node;
+        logical->loaded_ms = 0;
         forget_barriers(logical);
+        for (uint32_t i = 0; i < logical->count; i++) {
+            logical_forget_files(&logical->slots[i]);
+            logical->slots[i].first_lsn = logical->slots[i].unready_ms = 0;
+        }
     }
     if (connect_there(
             local, &local->upstream, action_rewind_user(local), &logical_events, &logical->sql,
@@ -756,7 +666,7 @@ static void on_here(void *owner, const struct sql_result *result)
         return;
     }
     logical->at = 0;
-    logical->has_placed = false;
+    logical->has_placed = logical->has_lacked_room = false;
     if (local->facts.in_recovery && (has_slots(local) || logical->is_hurried)) {
         logical->is_hurried = false;
         logical_ask_work(local);
@@ -779,12 +689,25 @@ static bool is_due(const struct local *local)
 {
     const bool is_new = local->logical->promoted_ms != 0 &&
                         time_since(clock_boot_ms(), local->logical->promoted_ms) < RETURN_MS;
-    const uint64_t every_ms = local->facts.slots_unready || is_new ? HURRY_MS : EVERY_MS;
+    const bool hurries =
+        is_new || (local->facts.in_recovery ? local->facts.slots_unready && !local->logical->is_calm
+                                            : !local->logical->is_calm);
+    const uint64_t every_ms = hurries ? HURRY_MS : LOGICAL_EVERY_MS;
     uint32_t count;
 
     return local->logical->ended_ms == 0 || local->logical->is_asked ||
            hash_settings(local, &count) != local->logical->names_crc ||
            time_since(clock_boot_ms(), local->logical->ended_ms) >= every_ms;
+}
+
+/* The round stands still meanwhile, for as long as the oldest transaction lasts. */
+static void explain_making(struct local *local)
+{
+    const struct logical *logical = local->logical;
+
+    if (time_has_lasted(logical->making_ms, LOGICAL_EVERY_MS, clock_boot_ms())) {
+        (void)problem_set(local, FINDING_SLOT_WAITS, logical->slots[logical->at].name);
+    }
 }
 
 void logical_tend(struct local *local)
@@ -793,6 +716,10 @@ void logical_tend(struct local *local)
     struct err err;
 
     explain_making(local);
+    if (!facts->in_recovery || logical_is_in_standby_cluster(local)) {
+        logical_close_seeds(local);
+    }
+    logical_ask_for_snapshot(local);
     if (watch_is_up(local)) {
         free(local->logical->stopped);
         local->logical->stopped = NULL;
@@ -801,7 +728,7 @@ void logical_tend(struct local *local)
         local->facts.unmade_slots = (struct pg_unmade_slots){.names_crc = 0};
     }
     if (local->logical->running || local->busy || !watch_is_up(local) ||
-        !(has_role(local) || logical_must_look(local))) {
+        !logical_settle_claims(local) || !(has_role(local) || logical_must_look(local))) {
         return;
     }
     if (!is_due(local)) {
@@ -811,11 +738,14 @@ void logical_tend(struct local *local)
     logical_take_settings(local);
     if (!has_slots(local) && !logical_must_look(local) && !local->logical->is_asked) {
         local->logical->trouble_ms = 0;
+        logical_close_seeds(local);
         logical_sum_up_found(local);
         logical_end_round(local);
         logical_probe(local);
     } else if (ask(local, local->watch, true, on_here, &err) == STATUS_OK) {
         local->logical->running = true;
+        local->logical->round++;
+        local->logical->began_ms = clock_boot_ms();
         local->logical->is_asked = false;
     }
 }
@@ -824,7 +754,7 @@ void logical_look_again(struct local *local)
 {
     local->logical->ended_ms = 0;
     local->facts.slots_unready = local->facts.in_recovery && needs_copies(local);
-    local->facts.slots_idle = false;
+    local->facts.slots_late = false;
     local_flush(local);
 }
 
@@ -844,12 +774,18 @@ void logical_hurry(struct local *local)
 void logical_forget(struct local *local)
 {
     logical_hang_up(local);
-    local->logical->running = false;
-    local->logical->ended_ms = 0;
+    logical_close_seeds(local);
+    local->logical->running = local->logical->is_naming = false;
+    local->logical->ended_ms = local->logical->wanted_ms = 0;
     local->logical->trouble_ms = 0;
+    for (uint32_t i = 0; i < local->logical->count; i++) {
+        local->logical->slots[i].unready_ms = 0;
+    }
     forget_barriers(local->logical);
     local->logical->probe.is_running = false;
-    local->facts.slots_wait = local->facts.slots_ready = local->facts.slots_idle = false;
+    local->facts.slots_wait = local->facts.slots_ready = local->facts.slots_late = false;
+    local->facts.risked_slots.count = 0;
+    local->facts.risked_slots.first[0] = '\0';
     local->facts.slots_unready = needs_copies(local); /* As long as nobody has looked. */
     local->logical->wait = (struct logical_wait){.since_ms = 0};
     (void)problem_forget(local, TOPIC_SLOTS);

@@ -4,6 +4,7 @@
 #ifndef PGBATON_PGCTL_LOCAL_LOGICAL_UV_H
 #define PGBATON_PGCTL_LOCAL_LOGICAL_UV_H
 
+#include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/local/local_impl_uv.h"
 #include "pgctl/slot_care.h"
 
@@ -15,15 +16,15 @@ struct slot_copy {
     struct slot_state state;
 };
 
-#define LOGICAL_IDENTITY_SIZE (PG_NAME_SIZE + 16)
+#define LOGICAL_IDENTITY_SIZE (PG_NAME_SIZE + 32)
 
 /* SQL for a row of pg_get_replication_slots(). */
-#define LOGICAL_IDENTITY "pg_catalog.concat(plugin, ' ', datoid)"
 #define LOGICAL_DATABASE \
     "(SELECT datname FROM pg_catalog.pg_database WHERE oid OPERATOR(pg_catalog.=) datoid)"
 #define LOGICAL_SLOT_DIR "pg_catalog.concat('pg_replslot/', slot_name, '/"
-#define LOGICAL_IS_UNREADY \
-    "(pg_catalog.pg_stat_file(" LOGICAL_SLOT_DIR FILES_UNREADY_NAME "'), true)).size IS NOT NULL"
+#define LOGICAL_HAS_NOTE(name) \
+    "(pg_catalog.pg_stat_file(" LOGICAL_SLOT_DIR name "'), true)).size IS NOT NULL"
+#define LOGICAL_IS_UNREADY LOGICAL_HAS_NOTE(FILES_UNREADY_NAME)
 /* It is logical and finished, and has its WAL. */
 #define LOGICAL_IS_USABLE                               \
     "NOT temporary AND confirmed_flush_lsn IS NOT NULL" \
@@ -43,6 +44,12 @@ enum logical_mark {
     LOGICAL_MARK_READY,
 };
 
+/* The file of the original, for the next start of this standby. */
+struct logical_file {
+    struct slot_state state; /* Size 0: there is none. */
+    uint64_t confirmed_lsn;
+};
+
 struct logical_slot {
     char name[PG_NAME_SIZE];
     char database[PG_NAME_SIZE];
@@ -50,7 +57,8 @@ struct logical_slot {
     /* The slot of this name on this server, and on the one that is followed. */
     struct logical_side {
         enum logical_kind kind;
-        char identity[LOGICAL_IDENTITY_SIZE]; /* Its plugin and database. */
+        char identity[LOGICAL_IDENTITY_SIZE]; /* Its plugin, database and two_phase. */
+        char plugin[PG_NAME_SIZE];
         char database[PG_NAME_SIZE];
         uint32_t catalog_xmin;
         uint64_t restart_lsn;
@@ -60,20 +68,29 @@ struct logical_slot {
         bool is_synced;    /* PostgreSQL itself keeps it ... */
         bool is_temporary; /* ... and has not finished it. */
         bool is_active;
-        bool may_keep; /* See logical_may_keep(). */
+        bool is_expiring; /* idle_replication_slot_timeout invalidates it unless it is used. */
+        bool has_two_phase;
+        bool has_failover;
+        bool lacks_flag; /* Only a note says that it has `failover`; see logical_flag_uv.c. */
+        bool may_keep;   /* See logical_may_keep(). */
         /* It has `failover`, or is ordinary, or is a physical slot that stands for such a one. */
         bool is_tracked;
         enum slot_care care;
+        char word[SLOT_CARE_WORD_SIZE]; /* What `care` was read from. */
     } here, there;
-    struct slot_state copy; /* Of the primary, for the next start; size 0: none. */
-    uint64_t copy_epoch;
-    uint32_t barrier; /* The copy is ready when its catalog_xmin reaches this; 0: not known. */
+    struct logical_file file;      /* This standby has replayed the WAL to which it refers ... */
+    struct logical_file next_file; /* ... and this one waits for that. */
+    uint64_t first_lsn; /* Where the original stood when this standby first saw it as it is now. */
+    uint64_t failed_ms; /* When its seed could not be copied; `why` has the reason. */
+    uint64_t listed_ms; /* When it was first seen in the settings. */
+    uint32_t barrier;   /* The copy is ready when its catalog_xmin reaches this; 0: not known. */
     bool is_ready;
     enum logical_mark mark;
     uint64_t unready_ms;    /* Since when it is not ready; 0: it is. */
     char why[PG_TEXT_SIZE]; /* Why it is not, or why the primary has none. */
     bool was_passed;        /* Primary: its subscriber has confirmed WAL that was not here yet. */
     bool must_block;        /* Primary: it was lost, and the promotion could not block its name. */
+    bool flag_has_failed;   /* Primary: see logical_flag_uv.c. */
     bool tried_to_keep;     /* Primary: see keep_and_block(). */
     /* For logical_found_uv.c and logical_site_uv.c. */
     bool is_found;       /* The settings do not name it. Such slots come last. */
@@ -82,10 +99,12 @@ struct logical_slot {
     uint64_t orphan_ms;  /* Since when the upstream lacks it; 0: it has it. */
     /* For logical_ordinary_uv.c. */
     bool is_ordinary; /* It is found, and lacks `failover`. */
-    bool care_has_failed;
-    enum slot_care care;     /* Primary: the last decision. */
-    struct slot_watch watch; /* Primary. */
-    uint64_t lost_ms;        /* Standby: since when the original is lost; 0: it is not. */
+    bool notes_have_failed;
+    uint32_t pending_notes; /* This many jobs are about to write its notes. */
+    uint64_t noted_round;   /* The last of them ended during or after this round. */
+    enum slot_care care;    /* Primary: the last decision. */
+    uint64_t first_ms;      /* Primary: see slot_care_judge(). */
+    uint64_t lost_ms;       /* Standby: since when the original is lost; 0: it is not. */
 };
 
 /* For subscribers_uv.c. */
@@ -103,10 +122,41 @@ struct logical_probe {
     uint32_t sum; /* Of the answer. */
 };
 
+/* See logical_seed_uv.c. */
+struct logical_seed {
+    struct logical_seed *next;
+    struct local *local;
+    uint32_t holds; /* The list has one, and so has each session until it is closed. */
+    struct sql *sql;
+    char database[PG_NAME_SIZE];
+    char name[PG_NAME_SIZE];
+    uint64_t lsn; /* It has all commits after this position; 0: it is not created. */
+    bool is_wanted;
+    char why[PG_TEXT_SIZE]; /* Why it could not be created. */
+    uint64_t failed_ms;
+    uint32_t failure_count;
+};
+
+/* The standbys that have told their primary that they are ready for the slots of the settings. */
+struct logical_seeded {
+    uint32_t names_crc;
+    uint32_t count;
+    uint64_t nodes[PG_SLOTS_MAX];
+};
+
+/* See logical_copy_uv.c. A daemon that has just started does not know what the last one left. */
+enum logical_claims {
+    LOGICAL_CLAIMS_POSSIBLE,
+    LOGICAL_CLAIMS_SETTLING,
+    LOGICAL_CLAIMS_NONE,
+};
+
 struct logical {
     uint32_t count;
     struct logical_slot *slots;
-    bool running;         /* A round is under way. */
+    bool running;   /* A round is under way. */
+    uint64_t round; /* Its number. */
+    uint64_t began_ms;
     uint32_t at;          /* The slot that it looks after. */
     uint64_t ended_ms;    /* When the last one ended; 0: the next one is due. */
     uint64_t promoted_ms; /* When this server became the primary; 0: under another daemon. */
@@ -121,6 +171,18 @@ struct logical {
     uint32_t names_crc;          /* See struct pg_unmade_slots. */
     bool has_placed;             /* This round has begun a copy, so a restart waits for the next. */
     uint32_t working_pid;        /* A session that the restart for copies waits for; 0: none. */
+    uint64_t wanted_ms;          /* Since when the copies need a restart; 0: they do not. */
+    uint64_t loaded_ms;          /* When a start last loaded copies in this epoch; 0: none did. */
+    uint64_t change_ms;          /* Since when a switchover waits; 0: none does. */
+    bool is_change_seen;         /* Primary: see struct slot_sight. */
+    bool is_calm;                /* No copy is about to become ready, so rounds are rare. */
+    bool has_lacked_room;        /* In this round a name could not be held. */
+    bool has_seeds;              /* This standby can create logical slots. */
+    bool is_naming;              /* A name may be free for a moment, so a promotion waits. */
+    enum logical_claims claims;
+    struct logical_seed *seeds;
+    struct logical_seeded seeded;
+    uint64_t snapshot_ms; /* When this primary last logged its running transactions. */
     void (*settled)(struct local *local); /* The action's; called when the slots are settled. */
     bool has_looked;      /* All slots to be found that this server has are in the list ... */
     bool has_ignored;     /* ... but those that logical_may_keep() refuses, and there are some. */
@@ -137,6 +199,9 @@ struct logical {
 };
 
 bool logical_is_in_standby_cluster(const struct local *local);
+
+/* SQL for `identity` of a row of pg_get_replication_slots(). */
+const char *logical_identity(const struct local *local);
 
 /* 0 if the cell holds no position. */
 uint64_t logical_read_lsn(const struct sql_result *result, uint32_t row, uint32_t column);
@@ -189,6 +254,25 @@ bool logical_keeps_wal(const struct logical_side *side);
  * the slot. */
 bool logical_is_awaited(const struct local *local, const struct logical_slot *slot);
 
+/* True if this standby is to have a copy that the daemon makes. */
+bool logical_gets_copy(const struct local *local, const struct logical_slot *slot);
+void logical_forget_files(struct logical_slot *slot);
+
+/* The slot `logical.at`. */
+struct logical_slot *logical_current(struct local *local);
+
+/* Why a statement has failed, as a user should read it. */
+const char *logical_words_of(const struct sql_result *result);
+extern const char logical_lacks_room[];
+/* Sets `why` of the current slot, and logs it once. */
+void logical_note_failure(struct local *local, const char *why);
+
+/* Sends a statement for the current slot in the session of the round. If that fails, it notes why
+ * in the slot, and returns false. A timeout of 0 is none. */
+bool logical_ask_database(
+    struct local *local, const char *database, const char *statement, uint32_t timeout_ms,
+    sql_callback *callback);
+
 /* Adds the statements that put a physical slot in the place of whatever has this name. The name is
  * from the settings, so it needs no quoting. */
 #define LOGICAL_PLACE_BYTES 640
@@ -211,6 +295,45 @@ void logical_end_round(struct local *local);
 /* Ends the round and returns true if an action has begun, or if the server is gone. */
 bool logical_is_over(struct local *local);
 
+/* --- logical_report_uv.c --- */
+
+#define LOGICAL_EVERY_MS   5000
+#define LOGICAL_PATIENT_MS 30000 /* A copy that is not ready for this long is worth a word. */
+
+/* Sets the facts and the findings at the end of a round. */
+void logical_report(struct local *local);
+
+/* --- logical_seed_uv.c --- */
+
+/* True if a copy of this slot can come from a seed. */
+bool logical_uses_seed(const struct local *local, const struct logical_slot *slot);
+/* The seed of this slot's database, or NULL. */
+struct logical_seed *logical_find_seed(const struct local *local, const struct logical_slot *slot);
+/* Why that seed is not created yet; NULL if it is, or if there is to be none. */
+const char *logical_why_unseeded(const struct local *local, const struct logical_slot *slot);
+/* On a standby, after it has tended all slots: creates and ends seeds. */
+void logical_tend_seeds(struct local *local);
+void logical_close_seeds(struct local *local);
+
+/* A standby calls the first with each status, and its primary answers with the second. */
+void logical_ask_for_snapshot(struct local *local);
+void logical_log_snapshot(struct local *local);
+
+/* On a primary: a standby has its seeds; and true while a slot of the settings waits for more. */
+void logical_note_seeded(struct local *local, uint64_t node, uint32_t names_crc);
+bool logical_awaits_seeds(const struct local *local, const struct logical_slot *slot);
+
+/* --- logical_copy_uv.c and logical_flag_uv.c --- */
+
+#define LOGICAL_RETRY_MS 30000 /* After a copy from a seed has failed. */
+
+/* These two return true if they have begun, and then continue the round themselves. */
+bool logical_copy_from_seed(struct local *local, const struct logical_slot *slot);
+bool logical_set_failover(struct local *local, const struct logical_slot *slot);
+
+/* True if no claim is left. Otherwise it takes care of that. No round may be under way. */
+bool logical_settle_claims(struct local *local);
+
 /* --- logical_found_uv.c --- */
 
 /* SQL that is true for a row of pg_get_replication_slots() if the slot is logical, finished, and
@@ -218,7 +341,8 @@ bool logical_is_over(struct local *local);
 #define LOGICAL_IS_FINISHED                                  \
     "(NOT temporary AND confirmed_flush_lsn IS NOT NULL AND" \
     " slot_name::pg_catalog.text OPERATOR(pg_catalog.!~) '^pg_[0-9]+_sync_')"
-#define LOGICAL_HAS_FAILOVER "(failover AND " LOGICAL_IS_FINISHED ")"
+#define LOGICAL_HAS_FAILOVER \
+    "((failover OR " LOGICAL_HAS_NOTE(FILES_FAILOVER_NAME) ") AND " LOGICAL_IS_FINISHED ")"
 
 /* True if this cluster keeps slots that the settings do not name, and if it keeps this one. */
 bool logical_keeps_found(const struct local *local);
@@ -261,9 +385,12 @@ bool logical_refuses_feedback(const struct local *local);
 void logical_probe(struct local *local);
 /* On a primary, after its look: decides `care` of each slot, and writes it. */
 void logical_judge_ordinary(struct local *local);
-/* On a standby: writes the word of the upstream beside the slot here. */
-void logical_mirror_care(struct local *local, const struct logical_slot *slot);
-/* On a standby: true if the slot here is no copy, and only has the name of an ordinary slot. */
+/* See files_note_slot(). */
+void logical_write_notes(
+    struct local *local, struct logical_slot *slot, const char *word, bool lacks_flag);
+/* On a standby: writes what the upstream says of its slot beside the slot here. */
+void logical_mirror_notes(struct local *local, struct logical_slot *slot);
+/* On a standby: true if the slot here is no copy, and only has the name of one of the upstream. */
 bool logical_is_foreign(const struct logical_slot *slot);
 
 /* --- logical_site_uv.c --- */

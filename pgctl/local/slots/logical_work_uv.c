@@ -1,11 +1,12 @@
 /*
  * The work on a replica that a restart for copies of logical slots waits for.
  *
- * No change of primary needs that restart, so it ends neither a superuser's long transaction, such
- * as a dump, nor a base backup. Other sessions are not waited for: on a replica for reports there
- * is always one, and the replica would never get its copies.
+ * No failover needs that restart, so it waits for each long transaction, such as a dump, and for a
+ * base backup. logical_report_uv.c limits the wait.
  *
- * The same question tells whether PostgreSQL copies slots itself, which needs no restart.
+ * The same question tells whether copies need a restart at all. PostgreSQL may copy slots itself,
+ * and a standby may create seeds. Before 16.4, a new slot could begin in the middle of a
+ * transaction if another slot was in use.
  */
 #include <stdlib.h>
 
@@ -19,8 +20,10 @@ static const char question[] =
     " (SELECT pid FROM pg_catalog.pg_stat_activity"
     " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend'"
     " AND pg_catalog.now() OPERATOR(pg_catalog.-) xact_start OPERATOR(pg_catalog.>) '2 s'"
-    " AND (SELECT rolsuper FROM pg_catalog.pg_roles WHERE oid OPERATOR(pg_catalog.=) usesysid)"
-    " UNION ALL SELECT pid FROM pg_catalog.pg_stat_progress_basebackup ORDER BY 1 LIMIT 1)";
+    " AND application_name OPERATOR(pg_catalog.<>) 'pgbaton'"
+    " UNION ALL SELECT pid FROM pg_catalog.pg_stat_progress_basebackup ORDER BY 1 LIMIT 1),"
+    " pg_catalog.current_setting('server_version_num')::pg_catalog.int4"
+    " OPERATOR(pg_catalog.>=) 160004";
 
 static void on_answer(void *owner, const struct sql_result *result)
 {
@@ -40,6 +43,7 @@ static void on_answer(void *owner, const struct sql_result *result)
     local->logical->postgres_copies = copies != NULL && text_equal(copies, "on");
     pid = sql_cell(result, 0, 1);
     local->logical->working_pid = pid != NULL ? (uint32_t)strtoul(pid, NULL, 10) : 0;
+    local->logical->has_seeds = text_equal(sql_cell(result, 0, 2), "t");
     if (logical_is_in_standby_cluster(local)) {
         logical_site_tend(local);
     } else {

@@ -92,7 +92,7 @@ static bool is_uncopied(struct local *local, const struct stopped_slot *slot)
 
     if (slot->summary.restart_lsn == 0 || slot_is_builtin(slot->name) ||
         slot_is_of_one_table(slot->name) || (known != NULL && !known->is_ordinary) ||
-        slot_care_is_copied(slot->care) ||
+        slot->care == SLOT_CARE_COPIED ||
         (slot->summary.has_failover && logical_must_look(local) &&
          logical_may_keep(local, slot->name, "", NULL))) {
         return false;

@@ -192,8 +192,15 @@ bool slots_receive(struct local *local, uint64_t peer, const uint8_t *bytes, uin
     } else if (kind == SLOT_PLACES_HURRY && peer == local->slots.primary) {
         local_announce(local, NEWS_COPIES_AWAITED);
         logical_hurry(local);
+    } else if (kind == SLOT_PLACES_NEWS && peer == local->slots.primary) {
+        logical_hurry(local);
+    } else if (kind == SLOT_PLACES_SNAPSHOT) {
+        logical_log_snapshot(local);
+    } else if (kind == SLOT_PLACES_SEEDED && size >= SLOT_PLACES_HEADER_BYTES + sizeof(uint32_t)) {
+        logical_note_seeded(local, peer, get_u32(&bytes[SLOT_PLACES_HEADER_BYTES]));
     }
-    return kind == SLOT_PLACES_QUESTION || kind == SLOT_PLACES_ANSWER || kind == SLOT_PLACES_HURRY;
+    return kind == SLOT_PLACES_QUESTION || kind == SLOT_PLACES_ANSWER ||
+           (kind >= SLOT_PLACES_HURRY && kind <= SLOT_PLACES_SEEDED);
 }
 
 /* On the primary. */
@@ -461,8 +468,7 @@ static bool is_new_ordinary(
 {
     const char *name = sql_cell(result, row, COLUMN_NAME);
 
-    return local->slots.copies_ordinary && !local->facts.in_recovery &&
-           read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0 &&
+    return !local->facts.in_recovery && read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0 &&
            !read_flag(result, row, COLUMN_POSTGRES_KEEPS) && !slot_is_of_one_table(name) &&
            logical_may_keep(
                local, name, sql_cell(result, row, COLUMN_PLUGIN),
@@ -521,13 +527,17 @@ static void read_slot(
     text_copy_cut(slot->name, sizeof slot->name, name);
 }
 
-static bool is_uncopied(struct local *local, const struct slot_found *slot)
+/* NULL if the replicas copy this logical slot, or if it is ignored. */
+static const char *why_uncopied(struct local *local, const struct slot_found *slot)
 {
     const struct logical_slot *known = logical_find(local->logical, slot->name);
 
-    return known != NULL && known->is_ordinary
-               ? known->care != SLOT_CARE_NONE && !slot_care_is_copied(known->care)
-               : !slot->is_spared;
+    if (known != NULL && known->is_ordinary) {
+        return slot_care_why_left_out(known->care);
+    }
+    return slot->is_spared || logical_may_keep(local, slot->name, "", NULL)
+               ? NULL
+               : "a physical slot has its name on the replicas";
 }
 
 /* This also sets facts.lone_slot. No failover loses a slot that is lost already. */
@@ -550,9 +560,11 @@ static void read_slots(
         read_slot(local, result, row, slot);
         scene->found_count++;
         if ((lone[0] == '\0' || problem_is_accepted(local, FINDING_SLOT_NOT_COPIED, lone)) &&
-            has_heirs && slot->is_logical && is_uncopied(local, slot) && !slot->is_lost &&
+            has_heirs && slot->is_logical && why_uncopied(local, slot) != NULL && !slot->is_lost &&
             !slot_is_of_one_table(slot->name) && read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0) {
             lone = slot->name;
+            text_copy_cut(
+                local->facts.why_lone, sizeof local->facts.why_lone, why_uncopied(local, slot));
         }
         if (subscriber == NULL && slot->is_active && read_flag(result, row, COLUMN_FAILOVER)) {
             subscriber = slot->name;
@@ -655,7 +667,7 @@ uint32_t slots_room_for_logical(const struct local *local)
 void slots_tend(struct local *local)
 {
     const uint64_t now_ms = clock_boot_ms();
-    char data[1536];
+    char data[2048];
     struct text sql;
 
     if (!local->slots_known || local->slots_running || local->busy || !watch_is_up(local) ||
@@ -735,7 +747,7 @@ void slots_take(struct local *local, const struct pg_slots *slots)
 {
     const bool needed_none = local->slots.needs_no_copies;
     const bool has_other = local->slots.failover_slots != slots->failover_slots;
-    const bool is_awaited = slots->is_change_due && !local->slots.is_change_due;
+    const bool has_other_request = slots->is_change_due != local->slots.is_change_due;
     bool is_news = !local->slots_known || slots->count != local->slots.count;
 
     ASSERT(slots->count <= PG_SLOTS_MAX);
@@ -750,8 +762,16 @@ void slots_take(struct local *local, const struct pg_slots *slots)
     if (!slots->needs_no_copies && (needed_none || (has_other && logical_lacks_news(local)))) {
         logical_look_again(local);
     }
-    if (has_other || is_awaited) {
+    time_watch(&local->logical->change_ms, slots->is_change_due, clock_boot_ms());
+    if (has_other_request) {
+        local->logical->is_change_seen = false;
+        local->logical->is_asked = true;
+        local->facts.slots_wait = local->facts.slots_late = false; /* The next round tells. */
+        local_flush(local);
+    }
+    if (has_other || has_other_request) {
         local->logical->ended_ms = 0;
+        watch_soon(local);
     }
     logical_judge_feedback(local);
     slots_stopped_judge(local);

@@ -34,6 +34,7 @@ class Subscriber:
         self.server = self._popen(
             "postgres", "-D", self.dir / "data", "-p", PORT, "-F", "-k", self.dir,
             "-c", "listen_addresses=", "-c", "wal_retrieve_retry_interval=200ms",
+            "-c", "max_prepared_transactions=4",
         )
         self.dsn = f"host={self.dir} port={PORT} user={USER} dbname=postgres"
         lab.wait_for(lambda: lab.try_sql(self.dsn, "SELECT 1"), "the subscriber")

@@ -5,110 +5,30 @@ The connector is pg_recvlogical. Like Debezium, it creates its slot whenever tha
 
 import contextlib
 import json
-import re
 import signal
-import subprocess
 import threading
 
 import pytest
 
+from connector_helpers import (
+    assert_connector_fails, codes, connector, insert, jobs, keeps_wal, load, make_slot,
+    postmasters, until_accepted, wait_for_all_changes, wait_for_changes, wait_for_copies,
+    without_slots)
 from failover_slots_helpers import hand_over, kind, lab_with, wait_for_words
-from lab import PATIENCE, POSTGRES_PROGRAMS, dsn
-from switchover import request_for, switch_over
+from lab import PASSWORD, dsn
+from switchover import switch_over
 
-DCS = {"ttl": 10, "postgresql": {"parameters": {"wal_level": "logical"}}}
+DCS = {
+    "ttl": 10,
+    "postgresql": {"parameters": {"wal_level": "logical", "max_replication_slots": 70}},
+}
 FEEDBACK = "hot_standby_feedback"
+FEED = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}
 
 
 @pytest.fixture
 def lab(whole_lab):
-    """Each test begins without logical slots, and with an empty table."""
-    lab = whole_lab
-    lab.recover()
-    others = "FROM pg_replication_slots WHERE slot_name !~ '^n[0-9]$'"
-
-    def has_none():
-        lab.try_sql(None, f"SELECT pg_drop_replication_slot(slot_name) {others} AND NOT active")
-        return all(lab.try_sql(name, f"SELECT 1 {others}") == [] for name in lab.nodes)
-
-    lab.wait_for(has_none, "the end of all slots and their copies")
-    lab.sql(None, "DROP TABLE IF EXISTS changes; CREATE TABLE changes (id int)")
-    lab.wait_until_synchronous()
-    return lab
-
-
-def start_connector(lab, slot):
-    return lab.net.popen(
-        "client",
-        [str(POSTGRES_PROGRAMS / "pg_recvlogical"), "--create-slot", "--if-not-exists", "--start",
-         "--no-loop", "-S", slot, "-F", "1", "-s", "1", "-f", str(lab.dir / slot),
-         "-d", dsn(lab.nodes[lab.wait_for_primary()].address)],
-        stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-
-
-@contextlib.contextmanager
-def connector(lab, slot):
-    reads = ("SELECT 1 FROM pg_replication_slots JOIN pg_stat_replication ON pid = active_pid"
-             " WHERE slot_name = %s AND state = 'streaming'")
-    with start_connector(lab, slot) as process:
-        try:
-            lab.wait_for(lambda: lab.sql(None, reads, slot), "the connector")
-            yield
-        finally:
-            process.kill()
-
-
-def assert_connector_fails(lab, slot):
-    assert kind(lab, lab.wait_for_primary(), slot) == "physical"
-    with start_connector(lab, slot) as process:
-        assert "replication slot" in process.communicate(timeout=PATIENCE)[1]
-        assert process.returncode != 0
-
-
-def insert(lab, first, last):
-    lab.sql(None, "INSERT INTO changes SELECT generate_series(%s, %s)", first, last)
-
-
-def wait_for_changes(lab, slot, last):
-    def received():
-        return set(map(int, re.findall(r"id\[integer\]:(\d+)\n", (lab.dir / slot).read_text())))
-
-    lab.wait_for(lambda: (lab.dir / slot).exists() and last in received(), "the last change")
-    assert received() == set(range(1, last + 1))
-
-
-def make_slot(lab, slot):
-    lab.sql(None, "SELECT pg_create_logical_replication_slot(%s, 'test_decoding')", slot)
-
-
-def wait_for_copies(lab, slot):
-    """A slot leaves old WAL behind when it passes a checkpoint."""
-    def are_ready():
-        lab.sql(None, "SELECT pg_current_xact_id(); CHECKPOINT")
-        return all(
-            kind(lab, name, slot) == "logical"
-            and not (lab.nodes[name].data / "pg_replslot" / slot / "pgbaton.unready").exists()
-            for name in lab.replicas())
-
-    lab.wait_for(are_ready, "the copies")
-    lab.wait_until_healthy()
-
-
-def until_accepted(lab, old, candidate):
-    """A busy machine may need longer for the copy than one request waits."""
-    lab.wait_for(
-        lambda: lab.rest(old, "/switchover", "POST", request_for(old, candidate))[0] == 200
-        or lab.primary() == candidate, f"a switchover to {candidate}")
-
-
-def keeps_wal(lab, name, slot):
-    query = "SELECT restart_lsn IS NOT NULL FROM pg_replication_slots WHERE slot_name = %s"
-    rows = lab.try_sql(name, query, slot)
-    return rows[0][0] if rows else None
-
-
-def postmasters(lab):
-    return {name: node.postmaster() for name, node in lab.nodes.items()}
+    return without_slots(whole_lab)
 
 
 def test_a_switchover_waits_for_the_copy_of_a_new_slot_and_its_connector_misses_nothing(lab):
@@ -137,7 +57,40 @@ def test_a_switchover_waits_for_the_copy_of_a_new_slot_and_its_connector_misses_
         wait_for_copies(lab, "cdc")
 
 
-def test_an_idle_slot_refuses_nothing_and_its_loss_is_reported_until_it_is_accepted(lab):
+def test_under_load_a_switchover_keeps_50_slots_while_jobs_create_and_drop_others(lab):
+    slots = [f"idle{number}" for number in range(49)]
+    new, other = lab.replicas()
+    before = postmasters(lab)
+    for slot in slots:
+        make_slot(lab, slot)
+    with connector(lab, "busy"), load(lab, 1000), jobs(lab):
+        switch_over(lab, new, until_accepted)
+    assert {kind(lab, new, slot) for slot in slots} == {"logical"}
+    assert lab.nodes[other].postmaster() == before[other]
+    with connector(lab, "busy"):
+        wait_for_all_changes(lab, "busy")
+
+
+def test_a_dump_by_an_ordinary_role_delays_the_restart_for_a_copy(lab):
+    busy, idle = lab.replicas()
+    lab.sql(None, f"CREATE ROLE dumper LOGIN PASSWORD '{PASSWORD}'")
+    lab.wait_until_replicated(replayed=True)
+    before = lab.nodes[busy].postmaster()
+    with contextlib.closing(lab.connect(f"{dsn(lab.nodes[busy].address)} user=dumper")) as dump:
+        dump.cursor().execute("BEGIN; SELECT pg_sleep(2)")
+        lab.patch_config({"slots": {"feed": FEED}})
+        lab.wait_for(lambda: kind(lab, None, "feed"), "the slot")
+        with load(lab, 100), connector(lab, "feed"):
+            wait_for_copies(lab, "feed", [idle])
+            lab.wait_for(lambda: "slot_restart_waits" in codes(lab, busy), "the finding")
+            assert lab.nodes[busy].postmaster() == before
+            dump.cursor().execute("COMMIT")
+            wait_for_copies(lab, "feed")
+    lab.patch_config({"slots": None})
+    lab.wait_until_applied()
+
+
+def test_the_loss_of_a_slot_without_a_copy_is_reported_until_it_is_accepted(lab):
     def told():
         return [json.loads(line) for node in lab.nodes.values() for path in node.home.glob("told")
                 for line in path.read_text().splitlines(keepends=True) if line.endswith("\n")]
@@ -147,7 +100,10 @@ def test_an_idle_slot_refuses_nothing_and_its_loss_is_reported_until_it_is_accep
         node.change_settings({"on_event": f"cat >>{node.home}/told"})
     lab.ctl("reload", "demo", "--force")
     make_slot(lab, "idle")
-    hand_over(lab, lab.replicas()[0])
+    old, new = lab.wait_for_primary(), lab.replicas()[0]
+    lab.wait_for(lambda: kind(lab, new, "idle"), "its name")
+    lab.ctl("failover", "--candidate", new, "--force")
+    lab.wait_for_another_primary(old)
     assert_connector_fails(lab, "idle")
     lab.wait_for(lambda: lost in " ".join(lab.ctl("why").stdout.split()), "the loss in `why`")
     notice = lab.wait_for(lambda: [one for one in told() if lost in one["subject"]], "a notice")[0]
@@ -202,7 +158,7 @@ def test_without_its_copy_a_slot_with_a_reader_refuses_planned_changes_but_no_fa
 
 
 @pytest.mark.long
-def test_one_restart_serves_all_slots_and_only_the_name_of_an_abandoned_slot_stays(lab):
+def test_one_restart_in_ten_minutes_serves_all_slots(lab):
     def starts(name):
         return lab.nodes[name].log.read_text().count("action: stop: it needs a restart to load")
 
@@ -218,17 +174,16 @@ def test_one_restart_serves_all_slots_and_only_the_name_of_an_abandoned_slot_sta
         assert kind(lab, name, "ignored") == kind(lab, name, "pg_1_sync_2_3") == []
         lab.wait_for(lambda: lab.try_sql(name, f"SHOW {FEEDBACK}") == [("on",)], FEEDBACK)
 
-    lab.patch_config({"member_slots_ttl": 30, "ignore_slots": [{"name": "second"}]})
+    make_slot(lab, "third")
+    lab.patch_config({"ignore_slots": [{"name": "second"}, {"name": "ignored"}]})
     for name in lab.replicas():
-        lab.wait_for(lambda: keeps_wal(lab, name, "first") is False, "only the name")
         lab.wait_for(lambda: kind(lab, name, "second") == [], "no copy of an ignored slot")
-        lab.wait_for(lambda: lab.sql(name, f"SHOW {FEEDBACK}") == [("off",)], "no feedback")
-    wait_for_words(lab, 'a failover would lose the logical slot "first"')
-    lab.sql(None, "SELECT pg_drop_replication_slot('second')")
-    old = hand_over(lab, lab.replicas()[0])
-    assert_connector_fails(lab, "first")
-    lab.wait_for(lambda: keeps_wal(lab, old, "first") is False, "no WAL on the former primary")
-    lab.patch_config({"member_slots_ttl": None, "ignore_slots": None})
+    word = lab.node(lab.wait_for_primary()).data / "pg_replslot/third/pgbaton.care"
+    lab.wait_while(lambda: kind(lab, lab.replicas()[0], "third") != "logical", 45, "no copy")
+    lab.wait_for(lambda: word.read_text() == "read", "the end of its first minute")
+    lab.wait_while(
+        lambda: {name: starts(name) - 1 for name in before} == before, 10, "no second restart")
+    lab.patch_config({"ignore_slots": None})
 
 
 @pytest.mark.long
