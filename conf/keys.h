@@ -685,8 +685,8 @@
       "The pgbatonctl arguments that undo that command.")                                          \
     X("member_slots_ttl", "", SECONDS, member_slots_ttl_ms, "0..31536000", "30min", NULL, RELOAD,  \
       "How long the slot of an absent member is kept. The same limit applies to unused slots "     \
-      "that pgbaton does not know, and to the replicas' copies of an unused ordinary logical "     \
-      "slot (not a failover slot, and not in slots).")                                             \
+      "that pgbaton does not know, and to a replica's copy of a logical slot that the primary "    \
+      "has lost.")                                                                                 \
     X("slots", "", MAP, slots, "", NULL, "{archive: {type: physical}}", RELOAD,                    \
       "Permanent replication slots, at most 256. They are kept on every node, so that a consumer " \
       "or subscriber can continue on the next primary.")                                           \

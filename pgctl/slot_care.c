@@ -62,10 +62,12 @@ const char *slot_care_why_left_out(enum slot_care care)
 
 enum slot_care slot_care_judge(uint64_t *first_ms, const struct slot_sight *sight)
 {
-    const bool is_new = sight->written == SLOT_CARE_LATE || sight->written == SLOT_CARE_NEW;
+    /* A slot that has survived a change of primary is worth its copies. */
+    const bool is_new =
+        sight->written == SLOT_CARE_LATE || (sight->written == SLOT_CARE_NEW && *first_ms != 0);
 
     /* A slot whose word is gone was dropped and created again. */
-    if (*first_ms == 0 || sight->written == SLOT_CARE_LATE) {
+    if (sight->written == SLOT_CARE_LATE) {
         *first_ms = sight->now_ms;
     }
     if (sight->is_lost) {
@@ -105,4 +107,21 @@ void slot_care_fit(enum slot_care *cares, uint32_t count, uint32_t room)
             }
         }
     }
+}
+
+bool slot_care_is_worth_restart(const struct slot_restart *restart)
+{
+    if (restart->care == SLOT_CARE_LATE) {
+        return false;
+    }
+    if (restart->has_seed) {
+        return time_has_lasted(
+            restart->change_ms, restart->is_active ? SLOT_CARE_SEED_MS : 0, restart->now_ms);
+    }
+    if (restart->change_ms != 0 || restart->care == SLOT_CARE_NONE) {
+        return true;
+    }
+    return restart->care == SLOT_CARE_COPIED &&
+           (restart->loaded_ms == 0 ||
+            time_since(restart->now_ms, restart->loaded_ms) >= SLOT_CARE_RESTART_MS);
 }

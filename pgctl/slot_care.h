@@ -16,7 +16,9 @@
 #define SLOT_CARE_FILE      "pgbaton.care"
 #define SLOT_CARE_WORD_SIZE 32
 
-#define SLOT_CARE_NEW_MS 60000 /* A slot that is dropped sooner restarts no replica. */
+#define SLOT_CARE_NEW_MS     60000  /* A slot that is dropped sooner restarts no replica. */
+#define SLOT_CARE_RESTART_MS 600000 /* Slots that come and go share one restart in this time. */
+#define SLOT_CARE_SEED_MS    3000   /* A streaming consumer has passed the seed by then. */
 
 enum slot_care {
     SLOT_CARE_NONE, /* It is no ordinary slot. */
@@ -50,12 +52,24 @@ struct slot_sight {
     bool is_change_seen; /* A switchover waits, and did so at the look before. */
 };
 
-/* `first_ms` is when the primary first saw the slot; 0: never. The result is never NONE or NO_ROOM.
+/* `first_ms` is when this primary saw the slot appear, or 0. The result is never NONE or NO_ROOM.
  */
 enum slot_care slot_care_judge(uint64_t *first_ms, const struct slot_sight *sight);
 
 /* Sets NO_ROOM for all but `room` slots. Those that have a copy get room first, then those that
  * await one. NONE takes no room. */
 void slot_care_fit(enum slot_care *cares, uint32_t count, uint32_t room);
+
+/* A standby could load the copy of a slot with a restart. */
+struct slot_restart {
+    enum slot_care care; /* NONE: the user has asked for the copies, by `slots` or by `failover`. */
+    bool has_seed;       /* The copy also comes without a restart, once its consumer confirms. */
+    bool is_active;
+    uint64_t now_ms;
+    uint64_t change_ms; /* Since when a switchover waits; 0: none does. */
+    uint64_t loaded_ms; /* When a start last loaded copies of this primary's slots; 0: none did. */
+};
+
+bool slot_care_is_worth_restart(const struct slot_restart *restart);
 
 #endif

@@ -35,7 +35,7 @@ static void test_a_slot_is_new_for_a_minute_only_if_its_copy_needs_a_restart(voi
 static void test_a_slot_stays_copied_for_as_long_as_it_exists(void **state)
 {
     (void)state;
-    begin(SLOT_CARE_COPIED); /* On a new primary. */
+    begin(SLOT_CARE_NEW); /* On a new primary. */
     assert_int_equal(look_after(0), SLOT_CARE_COPIED);
     assert_int_equal(look_after(UINT64_C(30) * 86400000), SLOT_CARE_COPIED);
 }
@@ -43,7 +43,8 @@ static void test_a_slot_stays_copied_for_as_long_as_it_exists(void **state)
 static void test_only_a_slot_that_is_newer_than_a_switchover_is_late(void **state)
 {
     (void)state;
-    begin(SLOT_CARE_NEW);
+    begin(SLOT_CARE_LATE);
+    assert_int_equal(look_after(0), SLOT_CARE_NEW);
     sight.is_change_seen = true;
     assert_int_equal(look_after(0), SLOT_CARE_NEW);
     sight.written = SLOT_CARE_LATE; /* It was dropped and created again. */
@@ -96,6 +97,40 @@ static void test_each_slot_that_0_8_0_has_judged_is_copied(void **state)
     }
 }
 
+static void test_without_seeds_one_restart_in_ten_minutes_serves_all_slots(void **state)
+{
+    struct slot_restart restart = {.care = SLOT_CARE_NEW, .now_ms = 1000};
+
+    (void)state;
+    assert_false(slot_care_is_worth_restart(&restart));
+    restart.care = SLOT_CARE_COPIED;
+    assert_true(slot_care_is_worth_restart(&restart));
+    restart.loaded_ms = restart.now_ms;
+    restart.now_ms += SLOT_CARE_RESTART_MS - 1;
+    assert_false(slot_care_is_worth_restart(&restart));
+    restart.now_ms++;
+    assert_true(slot_care_is_worth_restart(&restart));
+}
+
+static void test_a_switchover_restarts_for_older_slots_and_only_it_does_with_seeds(void **state)
+{
+    struct slot_restart restart = {.care = SLOT_CARE_COPIED, .has_seed = true, .now_ms = 1000};
+
+    (void)state;
+    assert_false(slot_care_is_worth_restart(&restart));
+    restart.change_ms = restart.loaded_ms = restart.now_ms;
+    assert_true(slot_care_is_worth_restart(&restart));
+    restart.is_active = true;
+    assert_false(slot_care_is_worth_restart(&restart));
+    restart.now_ms += SLOT_CARE_SEED_MS;
+    assert_true(slot_care_is_worth_restart(&restart));
+    restart.has_seed = false;
+    restart.care = SLOT_CARE_NEW;
+    assert_true(slot_care_is_worth_restart(&restart));
+    restart.care = SLOT_CARE_LATE;
+    assert_false(slot_care_is_worth_restart(&restart));
+}
+
 static void test_each_word_is_read_back(void **state)
 {
     (void)state;
@@ -116,6 +151,8 @@ int main(void)
         cmocka_unit_test(test_no_copy_is_made_without_feedback_or_of_a_lost_slot),
         cmocka_unit_test(test_slots_with_a_copy_get_room_first),
         cmocka_unit_test(test_each_slot_that_0_8_0_has_judged_is_copied),
+        cmocka_unit_test(test_without_seeds_one_restart_in_ten_minutes_serves_all_slots),
+        cmocka_unit_test(test_a_switchover_restarts_for_older_slots_and_only_it_does_with_seeds),
         cmocka_unit_test(test_each_word_is_read_back),
     };
 

@@ -13,14 +13,8 @@
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 
-/* Ordinary slots that come and go share one restart in this time. */
-#define RESTART_EVERY_MS 600000
-
 /* A replica for reports always has a long transaction, and would never get its copies. */
 #define WORK_MOST_MS 3600000
-
-/* A streaming consumer has passed the seed by then, so a switchover needs no restart. */
-#define SEED_MS 3000
 
 static void add_risked(struct pg_slot_names *names, const char *name)
 {
@@ -105,20 +99,15 @@ static bool is_late(const struct logical_slot *slot)
 /* Any start loads all files that there are. This says whether one of them is worth a restart. */
 static bool needs_restart(const struct local *local, const struct logical_slot *slot)
 {
-    const struct logical *logical = local->logical;
-    const uint64_t now_ms = clock_boot_ms();
-
-    if (slot->file.state.size == 0 || is_late(slot)) {
-        return false;
-    }
-    if (logical_uses_seed(local, slot)) {
-        return time_has_lasted(logical->change_ms, slot->there.is_active ? SEED_MS : 0, now_ms);
-    }
-    if (logical->change_ms != 0 || !slot->is_ordinary) {
-        return true;
-    }
-    return slot->there.care == SLOT_CARE_COPIED &&
-           (logical->loaded_ms == 0 || time_since(now_ms, logical->loaded_ms) >= RESTART_EVERY_MS);
+    return slot->file.state.size != 0 &&
+           slot_care_is_worth_restart(&(struct slot_restart){
+               .care = slot->is_ordinary ? slot->there.care : SLOT_CARE_NONE,
+               .has_seed = logical_uses_seed(local, slot),
+               .is_active = slot->there.is_active,
+               .now_ms = clock_boot_ms(),
+               .change_ms = local->logical->change_ms,
+               .loaded_ms = local->logical->loaded_ms,
+           });
 }
 
 /* As long as it is not known which slots there are, none can be relied on. */

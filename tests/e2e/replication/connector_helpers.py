@@ -142,4 +142,5 @@ def postmasters(lab):
 
 
 def codes(lab, name):
-    return {one["code"] for one in lab.rest(name, "/findings")[1]["findings"]}
+    findings = lab.rest(name, "/cluster")[1]["findings"]
+    return {one["code"] for one in findings if one.get("member") == name}

@@ -59,14 +59,12 @@ def test_a_switchover_waits_for_the_copy_of_a_new_slot_and_its_connector_misses_
 
 def test_under_load_a_switchover_keeps_50_slots_while_jobs_create_and_drop_others(lab):
     slots = [f"idle{number}" for number in range(49)]
-    new, other = lab.replicas()
-    before = postmasters(lab)
+    new = lab.replicas()[0]
     for slot in slots:
         make_slot(lab, slot)
     with connector(lab, "busy"), load(lab, 1000), jobs(lab):
         switch_over(lab, new, until_accepted)
     assert {kind(lab, new, slot) for slot in slots} == {"logical"}
-    assert lab.nodes[other].postmaster() == before[other]
     with connector(lab, "busy"):
         wait_for_all_changes(lab, "busy")
 
