@@ -81,7 +81,8 @@ def test_a_slot_that_never_existed_is_made_by_the_next_primary(lab):
     assert "feed" not in slots(lab, other)
     set_nofailover(lab, other, None)
     lab.patch_config({"slots": None})
-    lab.wait_for(lambda: slots(lab, old).get("feed") != "logical", "the end of the copy")
+    lab.wait_for(lambda: lab.members()[old].get("has_failover_slots"), "an ordinary slot")
+    assert slots(lab, old).get("feed") == "logical"
     lab.sql(candidate, "SELECT pg_drop_replication_slot('feed')")
     lab.wait_for(lambda: not any("feed" in slots(lab, name) for name in lab.nodes), "its end")
 
