@@ -5,7 +5,7 @@
 #define PGBATON_BASE_NAME_H
 
 #define PRODUCT_NAME    "pgbaton"
-#define PRODUCT_VERSION "0.8.0"
+#define PRODUCT_VERSION "0.9.0"
 #define CTL_NAME        "pgbatonctl"
 #define GUARD_NAME      "pgbaton-guard"
 

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 /* A rolling upgrade works from this release. */
-#define PRODUCT_PREVIOUS_VERSION "0.7.0"
+#define PRODUCT_PREVIOUS_VERSION "0.8.0"
 
 /* Such as "1a2b3c4", or "1a2b3c4.modified" with changes that were not committed; "" if unknown. */
 const char *product_revision(void);

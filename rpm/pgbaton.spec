@@ -4,7 +4,7 @@
 %bcond_with site
 
 Name:           pgbaton
-Version:        0.8.0
+Version:        0.9.0
 Release:        1%{?dist}
 Summary:        High availability for PostgreSQL, with Raft inside
 License:        PostgreSQL
@@ -64,9 +64,9 @@ install -d -m 700 %{buildroot}%{_sysconfdir}/%{name}
 %pre
 # Once the files are unpacked, any restart of the service would start them beside the old members.
 if [ "$1" -gt 1 ] && systemctl --quiet is-active pgbaton.service 2>/dev/null; then
-    case $(pgbaton --version) in "pgbaton 0."[1-6].*)
-        echo "A rolling upgrade of pgbaton needs 0.7.0 or later, and an older version is running." >&2
-        echo "Upgrade all nodes to 0.7.0 first, or stop the service on all older nodes." >&2
+    case $(pgbaton --version) in "pgbaton 0."[1-7].*)
+        echo "A rolling upgrade of pgbaton needs 0.8.0 or later, and an older version is running." >&2
+        echo "Upgrade all nodes to 0.8.0 first, or stop the service on all older nodes." >&2
         exit 1
         ;;
     esac
@@ -128,6 +128,9 @@ fi
 %dir %attr(0700, postgres, postgres) %{_sysconfdir}/%{name}
 
 %changelog
+* Sat Jan 09 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.9.0-1
+- Read CHANGELOG.md before you upgrade
+
 * Tue Jan 05 2027 pgbaton contributors <contributors@pgbaton.invalid> - 0.8.0-1
 - Read CHANGELOG.md before you upgrade
 

@@ -5,7 +5,7 @@ pgbaton:
     n2: {ansible_host: 10.0.0.2, pgbaton_address: 10.0.0.2}
     n3: {ansible_host: 10.0.0.3, pgbaton_address: 10.0.0.3}
   vars:
-    pgbaton_package: ../../build/deb/pgbaton_0.8.0-1_amd64.deb # Or the rpm.
+    pgbaton_package: ../../build/deb/pgbaton_0.9.0-1_amd64.deb # Or the rpm.
     pgbaton_postgresql: 15 # Debian 12 has 15, Debian 13 has 17, and Ubuntu 22.04 has 14.
     pgbaton_raft_password: ""
     pgbaton_superuser_password: ""

@@ -425,7 +425,7 @@ static void test_the_server_says_what_it_is_and_what_it_was_told_to_say(void **s
     node.conf.restapi.http_extra_headers = headers;
     open_server();
     call("GET /cluster");
-    assert_true(has_header("Server: pgbaton/0.8.0"));
+    assert_true(has_header("Server: pgbaton/0.9.0"));
     assert_true(has_header("X-Frame-Options: SAMEORIGIN"));
     node.conf.restapi.server_tokens = CONF_TOKENS_PRODUCT_ONLY;
     node.conf.restapi.http_extra_headers = NULL;

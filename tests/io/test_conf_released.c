@@ -448,7 +448,7 @@ static void test_no_value_of_a_newer_key_stops_the_daemon(void **state)
     struct err err;
 
     test_ok(
-        file_read_alloc("tests/releases/646dc439/keys.json", 1U << 24, &known, NULL, &err), &err);
+        file_read_alloc("tests/releases/8b9e8117/keys.json", 1U << 24, &known, NULL, &err), &err);
     for (size_t i = 0; i < ARRAY_SIZE(tables); i++) {
         const struct conf_table table = conf_table(tables[i].id);
 
@@ -476,6 +476,8 @@ static void test_no_value_of_a_key_since_0_4_stops_the_daemon(void **state)
         "pgbouncer.kill_on_failover", "postgresql.authentication.superuser.next_password",
         "postgresql.copy_log", "raft.wait_for_partners", "tls", "tls.verify", "vip_hold_logins",
         "vip_switchover", "vip_tickle",
+        "bootstrap.dcs.auto_backup.offsite_at", "bootstrap.dcs.auto_backup.offsite_every",
+        "bootstrap.dcs.auto_backup.offsite_full_every", "bootstrap.dcs.self_signed_tls",
         "ctl.force_without_quorum", /* It was ours up to 0.7.0. */
     };
     /* clang-format on */

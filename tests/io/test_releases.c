@@ -5,7 +5,8 @@
  * stored.json has what these nodes said over HTTP just before. The tests read the files with the
  * code of today, and compare. alone.tar.gz and alone.json are the same after a shutdown in which
  * the primary took the votes, owed.* after a stop that left WAL for the next start to archive, and
- * upgraded.* after a major upgrade.
+ * upgraded.* after a major upgrade. slots.* has logical slots and their copies, and sort_order.json
+ * has the record of a sort order.
  */
 #include <jansson.h>
 #include <spawn.h>
@@ -26,8 +27,11 @@
 #include "pgctl/datadir/files_archive_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_lost_sys.h"
+#include "pgctl/datadir/files_members_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/datadir/files_volume_sys.h"
+#include "pgctl/slot_care.h"
+#include "pgctl/sql/sort_order.h"
 #include "raft/config.h"
 #include "raft/mark_sys.h"
 #include "raft/store_lmdb.h"
@@ -40,6 +44,9 @@
 
 /* The first release with the files `unarchived-command` and `former-clusters`. */
 #define RELEASE_0_7_0 "646dc439"
+
+/* The first release with the records of members, of ordinary slots and of the sort order. */
+#define RELEASE_0_8_0 "8b9e8117"
 
 /* One node of a release. */
 struct stored {
@@ -585,6 +592,87 @@ static void a_data_directory_keeps_its_record_and_its_high_water_mark(void **unu
     check_all(check_record);
 }
 
+static void check_member_list(const struct stored *stored)
+{
+    static struct members members;
+    const char *scope = get_text(stored->said, "patroni.patroni.scope");
+    json_t *states = get(stored->said, "states");
+    const json_t *state;
+    const char *name;
+    struct err err;
+
+    test_ok(files_read_members(stored->files.data_dir, &members, &err), &err);
+    assert_true(members_were_with(&members, scope, stored->name));
+    assert_int_equal(members.count, json_object_size(states));
+    json_object_foreach(states, name, state)
+    {
+        uint32_t found = 0;
+
+        for (uint32_t i = 0; i < members.count; i++) {
+            found += raft_id(members.addresses[i]) == get_id(state, "node") ? 1 : 0;
+        }
+        assert_int_equal(found, 1);
+    }
+}
+
+static void a_data_directory_still_lists_the_members(void **unused)
+{
+    (void)unused;
+    check_from(RELEASE_0_8_0, "stored", check_member_list);
+}
+
+static bool slot_file_exists(
+    const struct stored *stored, const char *slot, const char *file, char path[TEST_PATH_SIZE])
+{
+    text_print(path, TEST_PATH_SIZE, "%s/pg_replslot/%s/%s", stored->files.data_dir, slot, file);
+    return file_exists(path);
+}
+
+/* The slot `young` has no copies yet, so the replicas only hold its name. */
+static void check_slots(const struct stored *stored)
+{
+    const bool is_primary = text_equal(stored->name, get_text(stored->state, "epoch.grantee"));
+    const json_t *said;
+    const char *slot;
+    char path[TEST_PATH_SIZE];
+    char word[SLOT_CARE_WORD_SIZE];
+    struct err err;
+
+    assert_int_not_equal(json_object_size(get(stored->said, "cares")), 0);
+    json_object_foreach(get(stored->said, "cares"), slot, said)
+    {
+        assert_true(slot_file_exists(stored, slot, SLOT_CARE_FILE, path));
+        test_ok(file_read(path, word, sizeof word, NULL, &err), &err);
+        assert_string_equal(slot_care_word(slot_care_read(word)), json_string_value(said));
+        assert_int_equal(
+            slot_file_exists(stored, slot, FILES_UNREADY_NAME, path),
+            !is_primary && text_equal(slot, "young"));
+    }
+}
+
+static void the_notes_beside_logical_slots_are_still_understood(void **unused)
+{
+    (void)unused;
+    check_from(RELEASE_0_8_0, "slots", check_slots);
+}
+
+static void the_record_of_a_sort_order_is_still_understood(void **unused)
+{
+    json_t *said = load_said(RELEASE_0_8_0, "sort_order");
+    const char *record = get_text(said, "record");
+    struct sort_entry entry;
+    char again[SORT_RECORD_SIZE];
+    struct text text;
+
+    (void)unused;
+    assert_true(sort_record_find(record, (uint32_t)get_number(said, "collation"), &entry));
+    assert_int_not_equal(entry.built, 0);
+    text_init(&text, again, sizeof again);
+    sort_record_add(&entry, &text);
+    assert_non_null(strstr(record, again));
+    json_decref(said);
+}
+
 static void check_wal_notes(const struct stored *stored)
 {
     const uint64_t data_dir_id = get_id(stored->state, "postgresql.data_dir");
@@ -733,6 +821,9 @@ int main(void)
         cmocka_unit_test(the_history_from_before_a_major_upgrade_is_still_known),
         cmocka_unit_test(the_cluster_from_before_a_major_upgrade_is_still_known),
         cmocka_unit_test(a_data_directory_keeps_its_record_and_its_high_water_mark),
+        cmocka_unit_test(a_data_directory_still_lists_the_members),
+        cmocka_unit_test(the_notes_beside_logical_slots_are_still_understood),
+        cmocka_unit_test(the_record_of_a_sort_order_is_still_understood),
         cmocka_unit_test(unarchived_wal_and_lost_transactions_are_still_known),
         cmocka_unit_test(wal_that_a_stop_has_left_to_the_next_start_keeps_its_command),
         cmocka_unit_test(an_emptied_history_file_is_restored_from_the_copy_of_the_release),

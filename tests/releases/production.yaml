@@ -31,6 +31,7 @@
 - {command: secrets rotate --check, at: primary}
 - {command: secrets repair, at: primary, changes: true}
 - {command: admit --check 10.1.0.0/24, at: primary, statuses: [1]}  # No line has samenet.
+- {command: admit --check --role app --database postgres 10.1.0.0/24, at: primary, statuses: [0, 1]}
 - {command: pgbouncer disable, at: replica, changes: true}
 
 # Notifications.
@@ -60,6 +61,7 @@
 - {command: backup list, at: replica, read: words, pattern: '\b(?:full|diff)'}
 - {command: backup list --repository $folder/backup --stanza demo, at: replica, read: words,
    pattern: '\b(?:full|diff)'}
+- {command: backup list --repository repo1, at: replica, read: words, pattern: '\b(?:full|diff)'}
 - {command: pgbackrest info, at: replica, read: words, pattern: 'stanza: demo|status: ok'}
 - {command: backup verify, at: primary, changes: true, then: the backups are verified}
 - {command: backup test --clean, at: replica, changes: true}

@@ -111,3 +111,11 @@ the keys for a second password, and for the reach of backups:
   dcs: {auto_backup: {keep_days: 7, allow_gap: true}, pgbouncer_nodes: []}
 the key for logins at the VIP:
   file: {vip_hold_logins: true}
+the keys for self-signed certificates, strict reads and off-site backups:
+  nodes: 2
+  dcs:
+    self_signed_tls: true
+    synchronous_mode: quorum
+    strict_reads: true
+    auto_backup: {offsite_every: 1d, offsite_full_every: 14d}
+  show: [ssl]

@@ -54,6 +54,8 @@
 - {request: "GET /readiness?lag=1GB&mode=write", to: replica, statuses: [200, 503]}
 - {request: "GET /primary?new_sessions=true", to: primary, statuses: [200, 503]}
 - {request: "GET /primary?new_sessions=true", to: replica, statuses: [200, 503]}
+- {request: "GET /replica?allow_isolated=true", to: primary, statuses: [200, 503]}
+- {request: "GET /replica?allow_isolated=true", to: replica, statuses: [200, 503]}
 - {request: HEAD /primary, to: primary}
 - {request: OPTIONS /primary, to: primary}
 - {request: OPTIONS /replica, to: primary, statuses: [503]}

@@ -63,7 +63,7 @@ static const struct sample samples[] = {
     {"patroni_is_paused",                    "0",              "0",              "0"         },
     {"patroni_postgres_state",               "5",              "5",              "12"        },
     {"patroni_failover_priority",            "1",              "1",              "0"         },
-    {"pgbaton_version",                      "000800",         "000800",         "000800"    },
+    {"pgbaton_version",                      "000900",         "000900",         "000900"    },
     {"pgbaton_epoch",                        "4",              "4",              "0"         },
     {"pgbaton_members",                      "3",              "3",              "0"         },
     {"pgbaton_problem",                      "0",              "0",              "0"         },

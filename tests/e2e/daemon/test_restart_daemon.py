@@ -126,12 +126,12 @@ def test_a_daemon_that_refuses_the_installed_program_is_not_killed(tmp_path):
 
 
 @pytest.mark.parametrize("own, other, is_heard, too_old", [
-    ("0.7.0", "0.7.0", True, None),
-    ("0.7.0", "0.10.0", True, None),
-    ("0.7.0", "0.6.0", False, None),
-    (THIS_VERSION, "0.6.0", True, None),
-    ("0.7.0", "0.6.0", True, "member n2 runs pgbaton 0.6.0"),
-    ("0.6.0", "0.7.0", True, "member n1 runs pgbaton 0.6.0"),
+    ("0.8.0", "0.8.0", True, None),
+    ("0.8.0", "0.10.0", True, None),
+    ("0.8.0", "0.7.0", False, None),
+    (THIS_VERSION, "0.7.0", True, None),
+    ("0.8.0", "0.7.0", True, "member n2 runs pgbaton 0.7.0"),
+    ("0.7.0", "0.8.0", True, "member n1 runs pgbaton 0.7.0"),
 ])
 def test_no_daemon_is_upgraded_while_it_hears_a_member_that_is_too_old(
         tmp_path, own, other, is_heard, too_old):

@@ -413,10 +413,10 @@ def test_no_package_is_unpacked_while_a_release_runs_that_is_too_old(
         machine.run("pgbatonctl", "setup", f"n1={cluster.net.addresses['n1']}")
         cluster.wait_until_healthy(1)
         daemon = machine.service("MainPID")
-        old = "#!/bin/sh\necho pgbaton 0.6.0\n"
+        old = "#!/bin/sh\necho pgbaton 0.7.0\n"
         machine.run("install", "/dev/stdin", "/usr/bin/pgbaton", typed=old)
 
-        assert "needs 0.7.0 or later" in machine.run(*installer, path, ok=1)
+        assert "needs 0.8.0 or later" in machine.run(*installer, path, ok=1)
         assert machine.run("cat", "/usr/bin/pgbaton") == old
         assert machine.service("MainPID") == daemon
 

@@ -3,7 +3,8 @@
 Builds a release, lets it run, and records in tests/releases/REVISION what it stores, answers and
 takes. REVISION is a new release, which is added to tests/releases/list.txt, or the last one in that
 list. It needs root, like every lab.
-The parts are stored, alone, owed, upgraded, usage, production, keys and settings.
+The parts are stored, alone, owed, upgraded, slots, sort_order, usage, production, keys and
+settings.
 """
 
 import contextlib
@@ -22,10 +23,13 @@ import yaml
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
 
 import release_settings  # noqa: E402
-from lab import PATIENCE, ROOT, Lab, clean_environment  # noqa: E402
+import release_slots as slots  # noqa: E402
+import release_sort_order as sort_order  # noqa: E402
+from lab import PATIENCE, ROOT, Lab, Node, clean_environment  # noqa: E402
 from name_server import DOMAIN, NameServer  # noqa: E402
-from release import FOLDER, NEWEST, RELEASES, Release, run, switch  # noqa: E402
+from release import FOLDER, NEWEST, RELEASES, Release, cluster_level, run, switch  # noqa: E402
 from release_production import production_lab  # noqa: E402
+from release_settings import with_own_passwords  # noqa: E402
 from release_usage import Step, User  # noqa: E402
 
 SNAPSHOT_ENTRIES = 256  # A daemon takes a snapshot after so many entries.
@@ -36,6 +40,7 @@ STORED = (
     *(f"raft/{name}" for name in ("data.mdb", "mark", "high-water", "unarchived", "volume")),
     *(f"raft/{name}" for name in ("hosts", "copy", "events", "history.json")),
     *(f"postgres/data/{name}" for name in ("pgbaton.record", "pgbaton.store", "standby.signal")),
+    "postgres/data/pgbaton.record.members",
     "postgres/data/pgbaton.history",
     "postgres/data/pg_wal/*.history",
     "postgres/data.lost/*/report",
@@ -59,12 +64,6 @@ def pack(release: Release, name: str, lab: Lab, names: tuple[str, ...] = STORED)
         for path in sorted(path for name in names for path in lab.dir.glob(f"*/{name}")):
             refuse_own_paths(str(path), path.read_bytes())
             tar.add(path, path.relative_to(lab.dir))
-
-
-def cluster_level(release: Release) -> int:
-    [path] = (release.source() / "ha").rglob("cluster.h")
-    [level] = re.findall(r"#define CLUSTER_LEVEL +(\d+)", path.read_text())
-    return int(level)
 
 
 def lose_a_transaction(lab: Lab) -> None:
@@ -141,7 +140,7 @@ def ask_the_primary(lab: Lab, level: int) -> dict[str, Any]:
 
 
 def record_stored(release: Release) -> None:
-    level = cluster_level(release)
+    level = cluster_level(release.source())
     archive = {"archive_mode": "on", "archive_command": "false"}
     dcs = {"postgresql": {"parameters": archive}}
     options = {"volumes": {"raft": 64, "postgres": 512}, "outsiders": ("twin",)}
@@ -172,7 +171,7 @@ def record_stored(release: Release) -> None:
 
 def record_alone(release: Release) -> None:
     """The daemons are stopped one by one, the primary last. It takes their votes."""
-    level = cluster_level(release)
+    level = cluster_level(release.source())
     with release.lab({"synchronous_mode": "quorum"}) as lab:
         lab.start()
         lab.wait_until_synchronous()
@@ -258,6 +257,38 @@ def record_upgraded(release: Release) -> None:
         write(release, "upgraded", said | {"states": {"n1": lab.state("n1")}})
 
 
+def cares(node: Node) -> dict[str, str]:
+    paths = node.data.glob("pg_replslot/*/pgbaton.care")
+    return {path.parent.name: path.read_text() for path in paths}
+
+
+def record_slots(release: Release) -> None:
+    """Logical slots of each kind with their copies, and a slot that is too new for a copy."""
+    with release.lab(slots.DCS) as lab:
+        lab.start()
+        lab.wait_until_synchronous()
+        slots.create(lab)
+        with slots.consumer(lab, slots.STREAMED):
+            slots.wait_for_copies(lab)
+            slots.create_ordinary(lab, "young")
+            expected = {slots.STREAMED: "read", slots.IDLE: "idle", "young": "new"}
+            lab.wait_for(lambda: all(cares(node) == expected for node in lab.nodes.values()),
+                         "the same words on every node")
+            said = {"cares": expected, "states": {name: lab.state(name) for name in lab.nodes}}
+            files = ("state", "pgbaton.care", "pgbaton.unready")
+            pack(release, "slots", lab, tuple(f"postgres/data/pg_replslot/*/{f}" for f in files))
+        write(release, "slots", said)
+
+
+def record_sort_order(release: Release) -> None:
+    with release.lab(names=("n1",)) as lab:
+        lab.start()
+        lab.wait_until_healthy()
+        collation = sort_order.create_index(lab)
+        record = sort_order.wait_for_record(lab)
+        write(release, "sort_order", {"collation": collation, "record": record})
+
+
 def take_steps(release: Release, user: User, name: str) -> list[Step]:
     """Returns those steps of this file that the release can do, each with its answer."""
     lab, steps = user.lab, []
@@ -305,19 +336,19 @@ def record_keys(release: Release) -> None:
     source, programs = release.source(), release.programs()
     paths = sorted(source.glob("conf/*.yaml"))
     with release.lab(names=("n1",)) as lab:
-        base = yaml.safe_load((source / "conf/n1.yaml").read_text())
+        texts = with_own_passwords({path.name: path.read_text() for path in paths})
+        base = yaml.safe_load(texts["n1.yaml"])
         base["raft"]["password"] = "9f2c7d1e8b6a40359f2c7d1e8b6a4035"
-        # The manual tells people to replace the password of a sample.
-        texts = {path.name: path.read_text() for path in paths}
         password = {"PGBATON_RAFT_PASSWORD": base["raft"]["password"]}
         samples = {
             name: text for name, text in texts.items()
             if release_settings.validate(lab, programs, text, **password).returncode == 0
         }
         values = [
-            case for case in release_settings.find_values(source)
+            case for case in with_own_passwords(list(release_settings.find_values(source)))
             if release_settings.validate_value(lab, programs, base, case).returncode == 0
         ]
+    assert "n1.yaml" in samples and values, "the release refuses its own sample"
     write(release, "keys", {"samples": samples, "base": base, "values": values})
 
 
@@ -334,7 +365,7 @@ def record_settings(release: Release) -> None:
 def retire(previous: Release, release: Release) -> None:
     """Removes what only the last release needs, except for the values that the new one lacks."""
     path, named = FOLDER / "older-keys.json", release.recorded("keys")["values"]
-    cases = json.loads(path.read_text()) + previous.recorded("keys")["values"]
+    cases = json.loads(path.read_text()) + with_own_passwords(previous.recorded("keys")["values"])
     older = [case for case in cases if case not in named]
     path.write_text(json.dumps(older, indent=1, ensure_ascii=False) + "\n")
     for name in ("usage", "production", "keys"):
@@ -347,6 +378,8 @@ def main(arguments: list[str]) -> None:
         "alone": record_alone,
         "owed": record_owed,
         "upgraded": record_upgraded,
+        "slots": record_slots,
+        "sort_order": record_sort_order,
         "usage": record_usage,
         "production": record_production,
         "keys": record_keys,

@@ -3,6 +3,7 @@
 import dataclasses
 import json
 import pathlib
+import re
 import subprocess
 from typing import Any
 
@@ -74,6 +75,12 @@ WITH_SOURCES = [release for release in RELEASES if release.is_since(FIRST_WITH_S
 # The first one with `pgbouncer enable`, `secrets rotate`, `settings set` and `backup test`.
 FIRST_WITH_CHORES = "3e6ab38b"
 WITH_CHORES = [release for release in RELEASES if release.is_since(FIRST_WITH_CHORES)]
+
+
+def cluster_level(source: pathlib.Path) -> int:
+    [path] = (source / "ha").rglob("cluster.h")
+    [level] = re.findall(r"#define CLUSTER_LEVEL +(\d+)", path.read_text())
+    return int(level)
 
 
 def long_unless_newest(releases: list[Release]) -> list[Any]:

@@ -7,7 +7,9 @@ tests/releases/settings.yaml, with which nodes really run.
 
 import ast
 import contextlib
+import json
 import pathlib
+import re
 import subprocess
 from typing import Any, Iterator
 
@@ -54,6 +56,12 @@ def find_values(source: pathlib.Path) -> Iterator[dict[str, Any]]:
             for prefix in ("PGBATON_", "PATRONI_") if variable and (example or fallback) else ():
                 key = places[0] + path
                 yield {"key": key, "value": example or fallback, "variable": prefix + variable}
+
+
+def with_own_passwords(settings: Any) -> Any:
+    """The manual says to replace the passwords of the samples, and a new cluster insists on it."""
+    samples = r'change-me|(?<=password: )secret\b|(?<=[":])secret(?=")'
+    return json.loads(re.sub(samples, "5d1e0b7a94c3", json.dumps(settings)))
 
 
 def nest(key: str, value: Any) -> Any:

@@ -6,7 +6,6 @@ wrote still works.
 
 import json
 import os
-import re
 import shutil
 
 import pytest
@@ -225,12 +224,6 @@ def replay(user, step):
     return [f"{name}: {'; '.join(found)}; the answer is {user.text[:300]!r}"] if found else []
 
 
-def with_masks(step):
-    """The pgbatonctl of 0.7.0 reads without a login, so on another machine it gets the masks."""
-    facts = [re.sub(r'^\.owner = .*', '.owner = "*****"', one) for one in step["answer"]["facts"]]
-    return step | {"answer": step["answer"] | {"facts": facts}}
-
-
 @last_release
 @each_ctl
 def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ctl):
@@ -238,8 +231,6 @@ def test_commands_and_requests_get_the_answers_that_the_release_gave(release, ct
         lab.start()
         user = User(lab, BUILD if ctl == "today's pgbatonctl" else release.programs())
         steps = release.recorded("usage")["steps"]
-        if ctl != "today's pgbatonctl":
-            steps = [with_masks(step) if "command" in step else step for step in steps]
         broken = [line for step in steps for line in replay(user, step)]
     assert not broken, "\n".join(broken)
 
@@ -267,23 +258,15 @@ def make_idle_lab():
 def test_the_programs_know_every_command_and_option(idle_lab, release):
     user = User(idle_lab, BUILD)
     unknown = [line for line in release.recorded("usage")["options"] if not user.knows(line)]
-    assert unknown == [  # 0.7.0 had these abbreviations as hidden options.
-        "pgbatonctl backup --s=1 --help", "pgbatonctl restore --d --help",
-        "pgbatonctl restore --s=1 --help"]
+    assert unknown == []
 
 
 # --- Settings. ---
 
 
-def with_own_passwords(recorded):
-    """The manual says to replace the passwords of the samples, and a new cluster insists on it."""
-    samples = r'change-me|(?<=password: )secret\b|(?<=[":])secret(?=")'
-    return json.loads(re.sub(samples, "5d1e0b7a94c3", json.dumps(recorded)))
-
-
 @last_release
 def test_the_samples_are_taken(idle_lab, release):
-    recorded = with_own_passwords(release.recorded("keys"))
+    recorded = release.recorded("keys")
     password = {"PGBATON_RAFT_PASSWORD": recorded["base"]["raft"]["password"]}
     for name, text in recorded["samples"].items():
         checked = release_settings.validate(idle_lab, BUILD, text, **password)
@@ -302,7 +285,7 @@ REFUSALS = {"/etc/pgbaton/api.crt": "could not read", "change me": "known sample
 
 @last_release
 def test_every_key_and_variable_is_taken_with_the_values_that_a_release_names(idle_lab, release):
-    recorded = with_own_passwords(release.recorded("keys"))
+    recorded = release.recorded("keys")
     base, broken = recorded["base"], []
     for case in recorded["values"] + json.loads((FOLDER / "older-keys.json").read_text()):
         checked = release_settings.validate_value(idle_lab, BUILD, base, case, "--print")

@@ -10,11 +10,11 @@ import pytest
 
 from lab import ROOT
 from release import (
-    NEWEST, RELEASES, Release, install, long_unless_newest, primary_last, upgrade_stopped)
+    NEWEST, RELEASES, cluster_level, install, long_unless_newest, primary_last, upgrade_stopped)
 
 each_release = pytest.mark.parametrize("release", long_unless_newest(RELEASES), ids=str)
 LAG = 7654321
-TOO_OLD = [RELEASES[0], Release("3e6ab38b")]  # With the lowest level, and with that of 0.7.0.
+TOO_OLD = [RELEASES[0], RELEASES[-2]]  # The first and the last that cannot run beside this build.
 
 
 def version_of(release):
@@ -79,7 +79,10 @@ def test_a_stopped_cluster_starts_whole_without_a_member(release, role):
         primary = lab.wait_for_primary()
         lab.wait_for(lambda: lab.sql(primary, "SELECT sync_state FROM pg_stat_replication")
                      == [("quorum",)], "synchronous commits")
-        lab.wait_for(lambda: "upgrade_awaits_member" in codes(lab, lost), "the remedy")
+        if release.recorded("stored")["level"] < cluster_level(ROOT):
+            lab.wait_for(lambda: "upgrade_awaits_member" in codes(lab, lost), "the remedy")
+        else:
+            assert "upgrade_awaits_member" not in codes(lab, lost)
         assert "version_too_old" not in codes(lab, lost)
 
         lab.patch_config({"postgresql": {"parameters": {"app.jwt_secret": "open"}}})
