@@ -449,7 +449,12 @@ static void assert_change(const struct event_store *store, const json_t *said)
     assert_string_equal(change->to, get_text(said, "to"));
     assert_string_equal(change->reason, get_text(said, "reason"));
     assert_string_equal(story_cause_word(story_cause(change)), get_text(said, "cause"));
-    assert_int_equal(story_since_wall_ms(change), get_number(said, "time_ms"));
+    if (json_object_get(said, "since_ms") != NULL) {
+        assert_int_equal(story_since_wall_ms(change), get_number(said, "since_ms"));
+        assert_int_equal(story_wall_ms(change), get_number(said, "time_ms"));
+    } else { /* Before 0.8.0 the time of a change was the start of its outage. */
+        assert_int_equal(story_since_wall_ms(change), get_number(said, "time_ms"));
+    }
     assert_int_equal(story_duration_ms(change), get_number(said, "duration_ms"));
     assert_int_equal(event_loss_of(store, change).bytes, get_number(said, "loss.bytes"));
     assert_int_equal(change->choice.count, json_array_size(get(said, "candidates")));
@@ -595,7 +600,7 @@ static void a_data_directory_keeps_its_record_and_its_high_water_mark(void **unu
 static void check_member_list(const struct stored *stored)
 {
     static struct members members;
-    const char *scope = get_text(stored->said, "patroni.patroni.scope");
+    const char *scope = get_text(get(stored->said, "patroni"), "patroni.scope");
     json_t *states = get(stored->said, "states");
     const json_t *state;
     const char *name;

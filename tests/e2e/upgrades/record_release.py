@@ -25,7 +25,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
 import release_settings  # noqa: E402
 import release_slots as slots  # noqa: E402
 import release_sort_order as sort_order  # noqa: E402
-from lab import PATIENCE, ROOT, Lab, Node, clean_environment  # noqa: E402
+from lab import PATIENCE, ROOT, Lab, clean_environment  # noqa: E402
 from name_server import DOMAIN, NameServer  # noqa: E402
 from release import FOLDER, NEWEST, RELEASES, Release, cluster_level, run, switch  # noqa: E402
 from release_production import production_lab  # noqa: E402
@@ -257,11 +257,6 @@ def record_upgraded(release: Release) -> None:
         write(release, "upgraded", said | {"states": {"n1": lab.state("n1")}})
 
 
-def cares(node: Node) -> dict[str, str]:
-    paths = node.data.glob("pg_replslot/*/pgbaton.care")
-    return {path.parent.name: path.read_text() for path in paths}
-
-
 def record_slots(release: Release) -> None:
     """Logical slots of each kind with their copies, and a slot that is too new for a copy."""
     with release.lab(slots.DCS) as lab:
@@ -271,9 +266,8 @@ def record_slots(release: Release) -> None:
         with slots.consumer(lab, slots.STREAMED):
             slots.wait_for_copies(lab)
             slots.create_ordinary(lab, "young")
-            expected = {slots.STREAMED: "read", slots.IDLE: "idle", "young": "new"}
-            lab.wait_for(lambda: all(cares(node) == expected for node in lab.nodes.values()),
-                         "the same words on every node")
+            expected = slots.SETTLED | {"young": "new"}
+            slots.wait_for_words(lab, expected)
             said = {"cares": expected, "states": {name: lab.state(name) for name in lab.nodes}}
             files = ("state", "pgbaton.care", "pgbaton.unready")
             pack(release, "slots", lab, tuple(f"postgres/data/pg_replslot/*/{f}" for f in files))

@@ -5,9 +5,11 @@ import pathlib
 import subprocess
 from typing import Iterator
 
-from lab import POSTGRES_PROGRAMS, Lab, dsn
+from lab import POSTGRES_PROGRAMS, Lab, Node, dsn
 
 STREAMED, IDLE, CONFIGURED = ALL = ("streamed", "idle", "configured")
+# The words in `pgbaton.care` when the ordinary slots are no longer new.
+SETTLED = {STREAMED: "read", IDLE: "idle"}
 
 DCS = {
     "ttl": 10,
@@ -44,6 +46,15 @@ def have_copies(lab: Lab) -> bool:
 def wait_for_copies(lab: Lab) -> None:
     lab.wait_for(lambda: have_copies(lab), "a copy of each slot on each replica")
     lab.wait_until_synchronous()
+
+
+def wait_for_words(lab: Lab, expected: dict[str, str]) -> None:
+    def words(node: Node) -> dict[str, str]:
+        paths = node.data.glob("pg_replslot/*/pgbaton.care")
+        return {path.parent.name: path.read_text() for path in paths}
+
+    lab.wait_for(lambda: all(words(node) == expected for node in lab.nodes.values()),
+                 f"the words {expected} on every node")
 
 
 @contextlib.contextmanager

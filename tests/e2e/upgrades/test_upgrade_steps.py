@@ -58,6 +58,7 @@ def test_logical_slots_and_their_copies_miss_no_row_in_a_rolling_upgrade():
         slots.create(lab)
         with slots.consumer(lab, slots.STREAMED) as streamed:
             slots.wait_for_copies(lab)
+            slots.wait_for_words(lab, slots.SETTLED)
             new, last, first = primary_last(lab)
             config, record = lab.rest(first, "/config")[1], sort_order.wait_for_record(lab)
             with lab.probe() as probe:
