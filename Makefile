@@ -145,7 +145,7 @@ install_packages = $(if $(filter skip,$(DEPS)),:,tests/install-packages.sh $(2) 
 .SECONDARY:
 .DELETE_ON_ERROR:
 .PHONY: $(NO_BUILD) all always build-all build-clusters build-fuzz build-io build-tests \
-	compile-tests docs io keys layers lint one purity readers sim tidy unit years
+	docs io keys layers lint one purity readers replay sim tidy unit years
 
 ## Start here
 
@@ -303,6 +303,10 @@ fuzz:
 	@$(MAKE) --no-print-directory CC=clang MODE=fuzz OUT=build/fuzz build-fuzz
 	@tests/fuzz/run.sh $(SECONDS) build/fuzz $(TARGETS)
 
+# Run each parser once with its saved inputs, which needs no clang: make replay MODE=asan TARGETS="http wire"
+replay: build-fuzz
+	@JOBS=$(CORES) tests/fuzz/run.sh 0 $(OUT) $(TARGETS)
+
 build-fuzz: $(FUZZ_SRC:%.c=$(OUT)/%)
 
 ## Formatting and linters
@@ -321,7 +325,8 @@ fmt-check:
 # Lint the files added after revision be2ee98, or a subset: make lint CHANGED=20, or FILES="a.c b.py"
 lint: $(FLAGS)
 	@$(PYTHON) -B tests/lint/linters.py --since=be2ee98 --clang-tidy=$(CLANG_TIDY) \
-		--cflags='-D_GNU_SOURCE $(PKG_CFLAGS)' --jobs=$(CORES) $(CHANGED:%=--changed=%) $(FILES)
+		--cflags='-D_GNU_SOURCE $(PKG_CFLAGS)' --warnings=tests/lint/warnings.txt --jobs=$(CORES) \
+		$(CHANGED:%=--changed=%) $(FILES)
 
 # Run clang-tidy on all sources.
 tidy: $(FLAGS)
@@ -375,9 +380,6 @@ build-clusters: all $(SIM) $(YEARS_SIM) $(DRILL)
 build-tests: build-io $(UNIT)
 
 build-io: all $(IO)
-
-# Compile the tests without linking, to see a compiler's warnings.
-compile-tests: $(addsuffix .o,$(UNIT) $(IO))
 
 # Install only the packages that `make check` and `make quick` need.
 deps-check:
@@ -490,8 +492,16 @@ $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(OUT)/libtest.a $(LIBS)
 $(OUT)/tests/io/%: $(OUT)/tests/io/%.o $(OUT)/libtest.a $(LIBS)
 	$(call say,LD) $(CC) $(ALL_LDFLAGS) $(TEST_LINKER) -u test_only -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
 
-$(OUT)/tests/fuzz/%: $(OUT)/tests/fuzz/%.o $(LIBS)
-	$(call say,LD) $(CC) $(ALL_LDFLAGS) -fsanitize=fuzzer -o $@ $^ $(PKG_LIBS) -lm
+# Only MODE=fuzz has libFuzzer. In the other builds a target can only replay saved inputs.
+ifeq ($(MODE),fuzz)
+FUZZ_LDFLAGS := -fsanitize=fuzzer
+else
+FUZZ_LDFLAGS = $(TEST_LINKER)
+FUZZ_MAIN    := $(OUT)/tests/fuzz/replay.o
+$(OUT)/tests/fuzz/%.o: ALL_CFLAGS += $(TEST_CFLAGS)
+endif
+$(OUT)/tests/fuzz/fuzz_%: $(OUT)/tests/fuzz/fuzz_%.o $(FUZZ_MAIN) $(LIBS)
+	$(call say,LD) $(CC) $(ALL_LDFLAGS) $(FUZZ_LDFLAGS) -o $@ $^ $(PKG_LIBS) -lm
 
 $(OUT)/pgbaton-sim: $(SIM_SRC:%.c=$(OUT)/%.o) $(OUT)/libtest.a $(OUT)/libguard.a $(OUT)/libpgbaton.a
 	$(call say,LD) $(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS) -lm
@@ -509,5 +519,6 @@ $(OUT)/model $(OUT)/model-back $(OUT)/model-votes:
 	$(call say,CXX) $(CXX) -std=c++23 -O2 -Wall -Wextra -Wshadow -Werror -I. $(MODEL_FLAGS) -o $@ $(filter %.cpp,$^)
 
 ifdef FLAGS
--include $(patsubst %.c,$(OUT)/%.d,$(SRC) $(TEST_LIB_SRC) $(SIM_SRC) $(YEARS_SRC) $(UNIT_SRC) $(IO_SRC) $(FUZZ_SRC))
+-include $(patsubst %.c,$(OUT)/%.d,$(SRC) $(TEST_LIB_SRC) $(SIM_SRC) $(YEARS_SRC) $(UNIT_SRC) $(IO_SRC) \
+	$(wildcard tests/fuzz/*.c))
 endif

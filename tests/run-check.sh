@@ -96,9 +96,9 @@ check() {
     cat <<END
 left out, and part of "make check-all":
     the end-to-end tests, the other io tests, four more faults of the drill, and a soak
-    the sanitizers, clang, arm64, PostgreSQL 13 and 18, and the upgrade from the last release
+    the sanitizers, PostgreSQL 13 and 18, arm64 for some revisions, and the upgrade from the last release
     the seeds $((first_seeds + 1)) to 1000, the inputs of the fuzzers, and the site of the manual
-    the linters on the files that have not changed, and the tests of the linters
+    the linters and Clang's warnings on the files that have not changed, and the tests of the linters
 END
 }
 
@@ -131,18 +131,24 @@ build_old() {
 
 builds() {
     step build-asan 600 $(make_asan build-io)
-    # Later steps run the programs of this build, so another clang loses only its warnings.
-    other_clang=$("$python" -B tests/lint/tool_versions.py clang)
-    [ -z "$other_clang" ] || skip clang-warnings "$other_clang"
-    # The warnings of clang depend neither on optimisation nor on what a debugger is told.
-    step build-clang 600 $(make_ CC=clang OUT=build/check/clang CFLAGS=-g1 CFLAGS+=-O0 \
-        ${other_clang:+CFLAGS+=-w} \
-        build-clusters build-fuzz compile-tests)
     build_old
+}
+
+# The same revision always gets the same answer. A tree without one always builds.
+is_the_turn_of_arm64() {
+    case ${ARM64:-}:$(git rev-parse --quiet --verify HEAD 2>/dev/null) in
+    1:* | : | :*[048c]) return 0 ;;
+    *) return 1 ;;
+    esac
 }
 
 # One build shows both that the code fits arm64 and that it links with -flto. `make portable` does more.
 arm64() {
+    if ! is_the_turn_of_arm64; then
+        echo 'left out: arm64, which is built if the hash of the revision ends in 0, 4, 8 or c.'
+        echo '    To build it, set ARM64=1, or run "make portable PARTS=arm64".'
+        return
+    fi
     run arm64-tools 900 tests/portable/emulate.sh build/portable # Without programs it only fetches.
     if [ "$code" -ne 0 ]; then
         skip arm64 "there are no tools or libraries for arm64: $(tail -n 1 "$log")"
@@ -155,8 +161,7 @@ arm64() {
 
 compute_the_rest() {
     counted unit-asan 1800 $(make_asan unit)
-    counted parsers 300 tests/fuzz/run.sh 0 build/check/clang
-    step build-asan-rest 600 $(make_asan build-all)
+    counted parsers 600 $(make_asan replay)
     counted years-asan 900 $(make_asan years SEED=11 YEARS=3)
     counted all-linters 900 $(make_gcc lint)
     pytest_step linter-tests 900 "$python" -m pytest -q -ra --ignore="$findings" tests/lint
@@ -181,8 +186,11 @@ check_rest() {
     pid_versions=$!
     counted io-asan 2400 $(make_asan io)
     finish versions
-    # The nodes are upgraded to the build of the other compiler. The seed names the files in build/drill.
-    pytest_step more-faults 900 env "OTHER_BUILD=$PWD/build/check/clang" SEED=7 HOURS=0 \
+    # The fault `upgrade` alternates between this build and the last release. Without the history it
+    # installs this build again. The seed names the files in build/drill.
+    old=$(tail -n 1 "$logs/build-old.log")
+    [ -x "$old" ] || old=$PGBATON_BUILD/pgbaton
+    pytest_step more-faults 900 env "OTHER_BUILD=${old%/*}" SEED=7 HOURS=0 \
         "FAULTS=delay-packets set-the-clock upgrade damage-the-raft-store" \
         "$python" -m pytest -q -ra tests/jepsen/drill.py
     # These leave the least time to the simulator, so they come when it has done most of its work.

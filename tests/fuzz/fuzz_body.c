@@ -26,7 +26,7 @@ static void read_body(struct tree *tree, const struct node *body)
         ASSERT(refusal.code >= 400 && refusal.text[0] != '\0');
     }
     if (body->kind == NODE_MAP) {
-        (void)conf_dynamic_validate(tree, body, NULL, &problems);
+        (void)!conf_dynamic_validate(tree, body, NULL, &problems);
     }
 }
 

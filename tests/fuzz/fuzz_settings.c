@@ -23,7 +23,7 @@ static void read_settings(struct tree *tree, const struct node *root)
     conf_read(&conf, tree, root, "settings.yaml", CONF_CHECK_STRICT, &problems);
     conf_check_new(&conf, tree, &problems);
     conf_dynamic_read(&dynamic, tree, root, &problems);
-    (void)conf_dynamic_validate(tree, root, NULL, &problems);
+    (void)!conf_dynamic_validate(tree, root, NULL, &problems);
 }
 
 /* Prints the tree, and returns the length of the text, or 0 if it does not fit. */

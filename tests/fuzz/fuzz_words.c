@@ -47,7 +47,7 @@ static void read_trial(const char *text)
     ASSERT(trial_passed(text) || count > 0);
     trial_explain_listen(text, 5432, why);
     (void)trial_missing_memory(text);
-    (void)ended_parse(text, why);
+    (void)!ended_parse(text, why);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -2,7 +2,7 @@
 # Usage: run.sh SECONDS BUILD [TARGET...]
 #
 # Runs each fuzz target, or those that are named, for SECONDS. 0: only the inputs that we have,
-# which needs no build with MODE=fuzz. With JOBS=2 in the environment, two run at the same time.
+# which any build can replay. With JOBS=2 in the environment, two run at the same time.
 #
 # A run begins with the inputs of tests/fuzz/corpus, which people wrote, and of found.tar.gz, which
 # earlier campaigns found. What it finds is kept in BUILD/corpus, and the next run goes on from

@@ -1,5 +1,6 @@
 """Runs the linters on the files that a revision does not have: `make lint`.
 
+Clang's warnings come from clang-tidy for those files, and from Clang's parser for the older ones.
 It works on the tree in the current folder, with the rules of the tree that it is part of. The last
 line counts the linters that had files to read.
 """
@@ -31,6 +32,9 @@ SUFFIXES = {".c": "c", ".h": "c", ".cpp": "c++", ".py": "python", ".sh": "shell"
 INTERPRETERS = {rb"(ba|da|k)?sh": "shell", rb"python[0-9.]*": "python", rb"node(js)?": "javascript"}
 # The Python in these folders of tests/ is tools. All other Python in tests/ is tests.
 TOOL_FOLDERS = ("tests", "tests/bench", "tests/lint", "tests/smoke")
+# A header that is read by itself uses nothing of what it defines, and may have only macros.
+NOT_FOR_HEADERS = ["-Wno-unused-function", "-Wno-unused-const-variable",
+                   "-Wno-empty-translation-unit"]
 
 
 class Run(NamedTuple):
@@ -77,7 +81,19 @@ def install_node_linters() -> None:
         installed.write_bytes(lock)
 
 
-def plan(files: list[pathlib.Path], clang_tidy: str, cflags: list[str]) -> list[Run]:
+def read_warnings(path: pathlib.Path) -> list[str]:
+    """The file has GCC's flags too."""
+    return [*re.sub("#.*", "", path.read_text()).split(), "-Wno-unknown-warning-option"]
+
+
+def plan_warnings(names: list[str], flags: list[str]) -> list[Run]:
+    """For C files that clang-tidy does not read. Clang generates no code for them."""
+    return [Run("clang", ["clang", "-fsyntax-only", "-Werror", "-std=c2x", "-I.", *flags, name])
+            for name in names if name.endswith(".c") and os.path.isfile(name)]
+
+
+def plan(files: list[pathlib.Path], clang_tidy: str, cflags: list[str],
+         warnings: list[str]) -> list[Run]:
     languages = {path: language(path) for path in files}
 
     def written_in(name: str, wanted: Callable[[pathlib.Path], bool] = bool) -> list[str]:
@@ -88,10 +104,15 @@ def plan(files: list[pathlib.Path], clang_tidy: str, cflags: list[str]) -> list[
     # Nine tenths of the time would go into the analyzer's longest paths. `make tidy` follows them.
     tidy += [f"--extra-arg={word}"
              for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000")]
+    runs = []
+    for file in written_in("c"):
+        exempt = NOT_FOR_HEADERS if file.endswith(".h") else []
+        checks = ["--checks=clang-diagnostic-*"] if warnings else []
+        runs.append(Run("clang-tidy", [*tidy, *checks, file, "--", "-x", "c", "-std=c2x", "-I.",
+                                       *cflags, *warnings, *exempt]))
     # clang-tidy 14 crashes on the headers of C++23, so it reads the model as C++20.
-    runs = [Run("clang-tidy", [*tidy, file, "--", "-x", name, standard, "-I.", *cflags])
-            for name, standard in (("c", "-std=c2x"), ("c++", "-std=c++20"))
-            for file in written_in(name)]
+    runs += [Run("clang-tidy", [*tidy, file, "--", "-x", "c++", "-std=c++20", "-I.", *cflags])
+             for file in written_in("c++")]
     if python := written_in("python"):
         runs.append(Run("flake8", [sys.executable, "-m", "flake8", "--jobs=1",
                                    f"--config={ROOT}/.flake8", *python]))
@@ -168,6 +189,8 @@ def main() -> int:
     parser.add_argument("--since", required=True, metavar="REVISION")
     parser.add_argument("--clang-tidy", default="clang-tidy", metavar="PROGRAM")
     parser.add_argument("--cflags", default="", help="what the C files need beside -I.")
+    parser.add_argument("--warnings", type=pathlib.Path, metavar="FILE",
+                        help="the flags of the warnings that no C file may get from Clang")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--changed", type=int, metavar="NUMBER",
                         help="only your changes, and the newest others up to this number of files")
@@ -188,7 +211,12 @@ def main() -> int:
         names = history.changed(sources, options.since, options.changed)
         print(f"{len(names)} of {len(sources)} files have changed last: {shlex.join(names)}")
         files = [pathlib.Path(name) for name in names]
-    runs = plan(files, options.clang_tidy, shlex.split(options.cflags))
+    cflags = shlex.split(options.cflags)
+    warnings = read_warnings(options.warnings) if options.warnings else []
+    runs = plan(files, options.clang_tidy, cflags, warnings)
+    if warnings and not options.files and not only_changed:
+        older = set(history.git("ls-files", "-z")) - set(map(str, files))
+        runs += plan_warnings(sorted(older), [*cflags, *warnings])
     return 0 if lint(runs, options.jobs, may_lack_npm=only_changed) else 1
 
 

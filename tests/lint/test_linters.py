@@ -14,7 +14,8 @@ UNTIDY_PYTHON = "import os\n" + "".join(f"VALUE_{n} = {n}\n" for n in range(20))
 UNTIDY_C = "static inline int sign(int a)\n{\n    if (a < 0) return -1;\n    return 1;\n}\n"
 UNTYPED = "def double(number):\n    return 2 * number\n"
 
-PROGRAMS = {"clang-tidy": ["clang-tidy"], "flake8": [sys.executable, "-m", "flake8"],
+PROGRAMS = {"clang": ["clang"], "clang-tidy": ["clang-tidy"],
+            "flake8": [sys.executable, "-m", "flake8"],
             "mypy": [sys.executable, "-m", "mypy"], "shellcheck": ["shellcheck"]}
 
 
@@ -103,6 +104,26 @@ def test_new_files_without_faults_pass_beside_old_ones_with_faults(clone):
     clone.commit()
     status, said = clone.lint()
     assert status == 0 and said.endswith("6 passed, 0 failed, 0 skipped\n"), said
+
+
+@pytest.mark.parametrize("linter, name", [
+    ("clang-tidy", "new.c"), ("clang-tidy", "new.h"), ("clang", "old.c")])
+def test_a_warning_of_clang_is_found_in_new_and_in_old_files(clone, linter, name):
+    skip_for_another_version("clang", "clang-tidy")
+    function = "{}int second(int a)\n{{\n    return {};\n}}\n"
+    before = "static inline " if name.endswith(".h") else "int second(int a);\n"
+    clone.write({"old.c": "int first(void);\n"})
+    clone.commit()
+    clone.git("tag", "--force", "released")
+    option = f"--warnings={HERE / 'warnings.txt'}"
+
+    clone.write({name: function.format(before, "a")})
+    status, said = clone.lint(option)
+    assert status == 0 and f"ok      {linter}\n" in said, said
+
+    clone.write({name: function.format(before, "a = a, a")})
+    status, said = clone.lint(option)
+    assert status == 1 and f"FAILED  {linter}\n" in said and "comma" in said, said
 
 
 def test_a_moved_file_stays_old_however_much_it_changes_later(clone):
