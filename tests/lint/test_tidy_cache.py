@@ -34,6 +34,7 @@ def make_tree(tmp_path, monkeypatch):
 
 def lint(*flags):
     tidy_cache.identity.cache_clear()  # Each call stands for a new `make lint`.
+    tidy_cache.list_inputs.cache_clear()
     here = pathlib.Path.cwd()
     (here / "has-run").unlink(missing_ok=True)
     command = [f"{here}/tidy", f"--config-file={here}/rules", "./a.c", "--", "-I.", *flags]

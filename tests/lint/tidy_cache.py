@@ -31,6 +31,16 @@ def identity(program: str, clang: pathlib.Path) -> str:
     return digest(program) + version
 
 
+@functools.cache
+def list_inputs(clang: pathlib.Path, source: str, *flags: str) -> list[str] | None:
+    """Once for each run. The list changes only if one of its files does, which changes the key."""
+    listed = subprocess.run([str(clang), *flags, "-M", "-MT", "object", source],
+                            capture_output=True, text=True)
+    if listed.returncode != 0:
+        return None  # clang-tidy reports the same error.
+    return shlex.split(listed.stdout.replace("\\\n", " "))[1:]
+
+
 def key(command: list[str]) -> str | None:
     """For `clang-tidy OPTION... SOURCE -- FLAG...`. None if no clang can list the headers."""
     program = shutil.which(command[0])
@@ -41,11 +51,9 @@ def key(command: list[str]) -> str | None:
     if not clang.exists():
         return None
     source, _, *flags = command[command.index("--") - 1:]
-    listed = subprocess.run([str(clang), *flags, "-M", "-MT", "object", source],
-                            capture_output=True, text=True)
-    if listed.returncode != 0:
-        return None  # clang-tidy reports the same error.
-    inputs = shlex.split(listed.stdout.replace("\\\n", " "))[1:]
+    inputs = list_inputs(clang, source, *flags)
+    if inputs is None:
+        return None
     words = [digest(word.removeprefix(RULES_OPTION)) if word.startswith(RULES_OPTION) else word
              for word in command[1:]]
     parts = [identity(program, clang), *words, *inputs, *map(digest, inputs)]
