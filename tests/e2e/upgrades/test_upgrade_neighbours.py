@@ -28,6 +28,7 @@ import pgbouncers  # noqa: E402
 pytestmark = pytest.mark.parametrize("release", [NEWEST], ids=str)
 
 POOL_PORT = 6432
+PROXY_HOST = "127.0.0.1"  # HAProxy runs on the client, and its file binds to localhost.
 HAPROXY_FILE = "etc/pgbaton/haproxy.cfg"
 POOLER_FILES = ("etc/pgbouncer/pgbaton.ini", "etc/pgbouncer/pgbaton-local.ini",
                 "etc/systemd/system/pgbouncer.service.d/pgbaton.conf", pgbouncers.PID_FILE)
@@ -116,7 +117,7 @@ def haproxy(network, file):
 
 def wait_until_it_leads(primary, *replicas):
     """Port 5000 leads to the primary, and port 5001 to each replica and nowhere else."""
-    network, here = primary.net, primary.net.addresses["client"]
+    network, here = primary.net, PROXY_HOST
     wait_for(lambda: server_behind(network, here, WRITE_PORT) == address(primary), "primary")
     wait_for(lambda: {server_behind(network, here, READ_PORT) for _ in range(2 * len(replicas))}
              == set(map(address, replicas)), "replicas")
@@ -131,8 +132,7 @@ def test_the_haproxy_file_of_the_release_leads_to_this_build_and_gets_its_member
         with haproxy(network, file):
             primary, *replicas = wait_until_whole(nodes)
             wait_until_it_leads(primary, *replicas)
-            with contextlib.closing(
-                    connect(network, network.addresses["client"], WRITE_PORT)) as session:
+            with contextlib.closing(connect(network, PROXY_HOST, WRITE_PORT)) as session:
                 for machine in (*replicas, primary):
                     upgrade(machine, nodes)
                     assert order(session) == address(primary)
