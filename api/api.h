@@ -15,6 +15,7 @@
 #include "base/ip.h"
 #include "conf/conf.h"
 #include "findings/collect/machine.h"
+#include "findings/slot_figures.h"
 #include "ha/ha.h"
 #include "ha/report/view.h"
 
@@ -59,6 +60,7 @@ struct api_raft {
     bool left_out; /* The others say that this node is not a member of their cluster. */
     uint64_t log_lines_lost;
     const struct machine *machine;
+    const struct slot_figures *slots; /* NULL: there are none. */
     struct api_tickle tickle;
     struct api_login_hold login_hold;
     struct event_store *events; /* NULL: there are none. Calls add to them. */

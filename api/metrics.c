@@ -679,6 +679,42 @@ static const struct repository_metric {
         repository_end),
 };
 
+static struct value slot_lag(const struct slot_figure *slot)
+{
+    return of(slot->lag_bytes);
+}
+
+static struct value slot_retained(const struct slot_figure *slot)
+{
+    return of(slot->retained_bytes);
+}
+
+static struct value slot_active(const struct slot_figure *slot)
+{
+    return of_flag(slot->is_active);
+}
+
+/* clang-format off */
+#define SLOT_GAUGE(name, help, get) {#name, help, get}
+/* clang-format on */
+
+/* These have a sample for each logical slot of this node, and for each copy. */
+static const struct slot_metric {
+    const char *name;
+    const char *help;
+    struct value (*get)(const struct slot_figure *slot);
+} of_slots[] = {
+    SLOT_GAUGE(
+        slot_lag_bytes,
+        "WAL that the consumer of the logical slot in the slot label has not confirmed.", slot_lag),
+    SLOT_GAUGE(
+        slot_retained_bytes, "WAL that this logical slot, or its copy, retains on this node.",
+        slot_retained),
+    SLOT_GAUGE(
+        slot_active, "1 if a consumer is reading this logical slot on this node, else 0.",
+        slot_active),
+};
+
 static void add_label(struct text *out, const char *value)
 {
     for (; *value != '\0'; value++) {
@@ -808,6 +844,27 @@ static void print_repositories(
     }
 }
 
+static void print_slots(const struct slot_metric *metric, const struct show *show, struct text *out)
+{
+    const struct slot_figures *slots = show->raft->slots;
+
+    for (uint32_t i = 0; slots != NULL && i < slots->count; i++) {
+        if (i == 0) {
+            add_head(
+                out, PRODUCT_NAME "_",
+                &(struct metric){.name = metric->name, .help = metric->help});
+        }
+        text_addf(out, PRODUCT_NAME "_%s{scope=\"", metric->name);
+        add_label(out, show->scope);
+        text_add(out, "\",name=\"");
+        add_label(out, show->name);
+        text_add(out, "\",slot=\"");
+        add_label(out, slots->items[i].name);
+        text_add(out, "\"} ");
+        add_value(out, metric->get(&slots->items[i]));
+    }
+}
+
 /* A metric without a sample is left out as a whole. */
 static void print_metric(
     const char *prefix, const struct metric *metric, const struct show *show, struct text *out)
@@ -847,5 +904,8 @@ void metrics_print(const struct show *show, struct text *out)
     }
     for (size_t i = 0; i < ARRAY_SIZE(of_repositories); i++) {
         print_repositories(&of_repositories[i], show, out);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(of_slots); i++) {
+        print_slots(&of_slots[i], show, out);
     }
 }

@@ -10,7 +10,7 @@
 #include "api/show.h"
 #include "base/text.h"
 
-#define METRICS_SIZE 524288u /* Enough even with the longest names, and full lists of findings. */
+#define METRICS_SIZE 1048576u /* Enough even with the longest names, and full lists. */
 
 void metrics_print(const struct show *show, struct text *out);
 

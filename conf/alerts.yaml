@@ -217,6 +217,28 @@ groups:
         annotations:
           summary: "A failover to {{ $labels.name }} would lose a logical slot. `pgbatonctl list` shows the cause."
 
+      - alert: LogicalConsumerIsStuck
+        expr: max by (scope, member) (pgbaton_finding{code=~"slot_consumer_stuck", level!="note"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.scope }}: the consumer of a logical slot on {{ $labels.member }} does not confirm its changes. `pgbatonctl list` shows the slot."
+
+      - alert: SlotEndangersTheDisk
+        expr: >-
+          max by (scope, member, code)
+          (pgbaton_finding{code=~"slot_retains_wal|slot_forgotten|slot_fills_disk", level!="note"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.scope }}: a replication slot on {{ $labels.member }} retains much WAL. `pgbatonctl list` shows the slot and the fix."
+
+      - alert: LogicalSlotWasDropped
+        expr: max by (scope, member) (pgbaton_finding{code=~"slot_dropped_for_space", level!="note"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.scope }}: {{ $labels.member }} dropped a logical slot to keep its disk from filling. Its consumer needs a new snapshot."
+
       - alert: StillPaused
         expr: patroni_is_paused == 1
         for: 12h

@@ -75,6 +75,8 @@ static void on_raft(void *owner, struct api_raft *raft)
         .left_out = raft_is_left_out(core),
         .log_lines_lost = log_sys_lost(),
         .machine = &daemon->machine,
+        .slots =
+            daemon->local == NULL || daemon->closing ? NULL : local_slot_figures(daemon->local),
         .events = events_store(daemon),
     };
     tickle_show(daemon, &raft->tickle);

@@ -12,7 +12,7 @@ enum size_kind {
     SIZE_LOGS, /* In the data directory. */
     SIZE_WAL,
     SIZE_QUEUE, /* The part of the WAL that waits for the archive. */
-    SIZE_SLOT,  /* The part of the WAL that a slot without a reader keeps. */
+    SIZE_SLOT,  /* The part of the WAL that a slot keeps. */
     SIZE_KINDS,
 };
 

@@ -525,6 +525,28 @@ ROW(SLOT_KEEPS_WAITING_WAL, OVERFLOW, WARNING, 0,
     "space, because the slot \"{*slot}\" also retains that WAL",
     "start the slot's consumer, drop the slot, or set max_slot_wal_keep_size")
 
+TOPIC(SLOT_WAL, "WAL that a slot retains")
+ROW(SLOT_RETAINS_WAL, SLOT_WAL, WARNING, 0,
+    "the replication slot \"{*slot}\" retains {size} of WAL on a disk that has {room} free",
+    "make sure that its consumer confirms changes, and that no transaction stays open; if the "
+    "consumer can be rebuilt, stop it, and drop the slot with pg_drop_replication_slot()")
+
+TOPIC(SLOT_CONSUMERS, "The consumers of logical slots")
+ROW(SLOT_FILLS_DISK, SLOT_CONSUMERS, WARNING, 0,
+    "the logical slot \"{*slot}\" is filling the disk; if this continues, the daemon drops the "
+    "slot, and its consumer needs a new snapshot",
+    "fix the consumer, or enlarge the volume of pg_wal. To keep the slot even if the disk fills, "
+    "set max_slot_wal_keep_size to -1")
+ROW(SLOT_DROPPED_FOR_SPACE, SLOT_CONSUMERS, WARNING, 0,
+    "the logical slot \"{*slot}\" was dropped, because its WAL was about to fill the disk. Its "
+    "consumer is missing changes, so a physical slot blocks the name;",
+    "see \"A logical slot is lost\" in docs/troubleshooting.md")
+ROW(SLOT_CONSUMER_STUCK, SLOT_CONSUMERS, WARNING, 0,
+    "the consumer of the logical slot \"{*slot}\" {is_connected_or_keeps_reconnecting}, but does "
+    "not confirm the changes that are waiting for it",
+    "check the consumer's log. If it is meant to confirm rarely, add slot_consumer_stuck:{slot} to "
+    "accept_findings")
+
 TOPIC(FULL_WAL, "A disk that is full of WAL")
 ROW(DISK_FULL_OF_WAL, FULL_WAL, WARNING, CAUSE,
     "its disk is full of old WAL",

@@ -36,6 +36,12 @@ static inline bool pg_has_idle_session_timeout(uint32_t major)
     return major >= 14;
 }
 
+/* 14: the view pg_stat_replication_slots. */
+static inline bool pg_has_slot_statistics(uint32_t major)
+{
+    return major >= 14;
+}
+
 /* Its statistics come from a process of their own, through a file. */
 static inline bool pg_has_stats_collector(uint32_t major)
 {

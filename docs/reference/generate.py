@@ -179,7 +179,8 @@ alerts.
 def metrics() -> Iterator[tuple[str, str, str]]:
     """The name, the type and the help of each."""
     source = (ROOT / "api/metrics.c").read_text()
-    for prefix, array in (("pgbaton", "own"), ("pgbaton", "of_repositories"), ("patroni", "known")):
+    for prefix, array in (("pgbaton", "own"), ("pgbaton", "of_repositories"),
+                          ("pgbaton", "of_slots"), ("patroni", "known")):
         entries = source.split(f" {array}[] = {{")[1].split("\n};")[0]
         for kind, name, text in re.findall(r'(GAUGE|COUNTER)\(\s*(\w+),((?:\s*"[^"]*")+)', entries):
             yield f"{prefix}_{name}", kind.lower(), "".join(re.findall('"([^"]*)"', text))

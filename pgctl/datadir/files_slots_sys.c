@@ -71,6 +71,19 @@ enum status files_mark_slot(
     return status;
 }
 
+enum status files_flag_slot(
+    const struct files *files, const char *slot, const char *name, struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    files_act_begin(files);
+    if (has_file(files, slot, "state")) {
+        status = write_file(files, slot, name, "", 0, err);
+    }
+    files_act_end(files);
+    return status;
+}
+
 enum status files_note_slot_care(
     const struct files *files, const char *slot, enum slot_care care, struct err *err)
 {

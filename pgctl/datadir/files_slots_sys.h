@@ -26,6 +26,10 @@ MUST_CHECK enum status files_mark_slot(
     const struct files *files, const char *slot, bool is_ready, struct err *err);
 bool files_is_slot_unready(const struct files *files, const char *slot);
 
+/* Creates an empty file in the directory of the slot. It does nothing if there is no such slot. */
+MUST_CHECK enum status files_flag_slot(
+    const struct files *files, const char *slot, const char *name, struct err *err);
+
 /* Writes the word of an ordinary slot, or removes it for SLOT_CARE_NONE. It does nothing if there
  * is no such slot. */
 MUST_CHECK enum status files_note_slot_care(

@@ -101,6 +101,10 @@ MUST_CHECK bool local_renew_hba_names(struct local *local);
 /* What takes the disk space of this server. It is known only while a disk is low. */
 const struct sizes *local_sizes(const struct local *local);
 
+/* The logical slots of this server, as they were some seconds ago at most. */
+struct slot_figures;
+const struct slot_figures *local_slot_figures(const struct local *local);
+
 /* Tells clients.libraries_sum of the primary; 0: it is not known. Call it every few seconds. */
 void local_compare_libraries(struct local *local, uint32_t primary_sum);
 

@@ -28,6 +28,7 @@
 #include "pgctl/local/monitor/health/keep_out_uv.h"
 #include "pgctl/local/monitor/health/libraries_uv.h"
 #include "pgctl/local/monitor/health/probe_uv.h"
+#include "pgctl/local/monitor/health/slot_space_uv.h"
 #include "pgctl/local/monitor/health/start_progress_uv.h"
 #include "pgctl/local/monitor/health/tablespaces_uv.h"
 #include "pgctl/local/monitor/integrity/file_copy_uv.h"
@@ -113,6 +114,7 @@ static const struct monitor table[] = {
     {.run = extensions_watch, .forget = extensions_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = sort_order_watch, .forget = sort_order_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = tablespaces_watch, .forget = tablespaces_forget, .waits = IN_HASTE | BUSY | LOCKED},
+    {.run = slot_space_watch, .forget = slot_space_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = checkpoint_after_promotion},
     {.run = checkpoint_watch, .forget = checkpoint_forget},
     {.run = promote_archive_skipped, .waits = IN_HASTE | BUSY},

@@ -272,6 +272,7 @@ static bool is_field(const struct name *name)
 static bool is_metric(const char *name)
 {
     static struct api_node node;
+    static const struct slot_figures slots = {.count = 1};
     static char data[METRICS_SIZE];
     char sample[NAME_SIZE + 2];
     struct show show;
@@ -280,6 +281,7 @@ static bool is_metric(const char *name)
     api_node_init(&node);
     node.facts.backups.windows.are_known = true;
     node.facts.backups.repositories[0].flags = PG_REPOSITORY_EXISTS;
+    node.raft.slots = &slots;
     show = api_node_show(&node);
     text_init(&text, data, sizeof data);
     metrics_print(&show, &text);

@@ -307,6 +307,23 @@ static void test_the_forecast_is_shown(void **state)
     assert_non_null(strstr(print_node(), "failover_possible{scope=\"demo\",name=\"n1\"} 0\n"));
 }
 
+static void test_each_logical_slot_has_its_samples(void **state)
+{
+    static struct slot_figures slots = {
+        .count = 2, .items = {{"orders", true, 100, 300}, {"nightly", false, 0, 56}}
+    };
+
+    (void)state;
+    api_node_init(&node);
+    assert_null(strstr(print_node(), "pgbaton_slot_lag_bytes"));
+    node.raft.slots = &slots;
+    assert_non_null(strstr(
+        print_node(), "pgbaton_slot_lag_bytes{scope=\"demo\",name=\"n1\",slot=\"orders\"} 100\n"));
+    assert_non_null(
+        strstr(output, "slot_retained_bytes{scope=\"demo\",name=\"n1\",slot=\"nightly\"} 56\n"));
+    assert_non_null(strstr(output, "slot_active{scope=\"demo\",name=\"n1\",slot=\"orders\"} 1\n"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +335,7 @@ int main(void)
         cmocka_unit_test(test_the_numbers_of_the_state_are_explained),
         cmocka_unit_test(test_a_postgresql_that_does_not_answer_is_unknown),
         cmocka_unit_test(test_flags_follow_what_they_stand_for),
+        cmocka_unit_test(test_each_logical_slot_has_its_samples),
         cmocka_unit_test(test_labels_are_escaped),
         cmocka_unit_test(test_rings_have_the_guards_numbers),
     };

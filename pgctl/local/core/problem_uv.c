@@ -18,6 +18,7 @@ static const struct {
     [TOPIC_ARCHIVE] =
         {.is_logged = true, .at_its_end = "WAL archiving is no longer stuck"},
     [TOPIC_OVERFLOW] = {.is_logged = true},
+    [TOPIC_SLOT_CONSUMERS] = {.is_logged = true},
     [TOPIC_BACKUP] = {.is_logged = true},
     [TOPIC_BACKUP_WAL] = {.is_logged = true},
     [TOPIC_SNAPSHOT] = {.is_logged = true},

@@ -34,6 +34,10 @@ static const char lacks_feedback[] = "hot_standby_feedback is set to off on this
 static const char name_is_taken[] =
     "this replica has another logical slot with that name; drop that one";
 
+static const char lacks_space[] =
+    "this replica dropped its copy to keep its disk from filling, and makes a new one after the "
+    "consumer advances";
+
 static const char lacks_room[] =
     "all replication slots are in use: raise max_replication_slots and restart";
 
@@ -425,6 +429,11 @@ static bool release_wal(struct local *local, struct logical_slot *slot)
     return logical_keeps_wal(&slot->here) && place(local, false);
 }
 
+static bool has_yielded(const struct logical_slot *slot)
+{
+    return slot->yielded_lsn != 0 && slot->there.confirmed_lsn <= slot->yielded_lsn;
+}
+
 /* True if this standby gets no copy of an ordinary slot, at least for now. */
 static bool holds_only_name(const struct local *local, const struct logical_slot *slot)
 {
@@ -432,6 +441,9 @@ static bool holds_only_name(const struct local *local, const struct logical_slot
                                slot->there.kind != LOGICAL_KIND_LOGICAL &&
                                !logical_is_awaited(local, slot);
 
+    if (has_yielded(slot)) {
+        return true;
+    }
     return slot->is_ordinary && slot->there.is_tracked &&
            (!slot_care_keeps_wal(slot->there.care) || logical_refuses_feedback(local) ||
             has_no_source);
@@ -447,6 +459,9 @@ static bool hold_name(struct local *local, struct logical_slot *slot)
     slot->is_ready = false;
     slot->mark = LOGICAL_MARK_UNKNOWN;
     text_copy_cut(slot->why, sizeof slot->why, refuses ? lacks_feedback : waits_for_upstream);
+    if (has_yielded(slot)) {
+        text_copy_cut(slot->why, sizeof slot->why, lacks_space);
+    }
     if (slot->lost_ms != 0 && !refuses && logical_is_alive(&slot->here) && !slot->here.is_unready &&
         time_since(now_ms, slot->lost_ms) < (uint64_t)local->dynamic.member_slots_ttl_ms) {
         return false;

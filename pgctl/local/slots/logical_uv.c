@@ -346,7 +346,7 @@ static void tell(struct local *local)
             facts->slots_unready = facts->slots_unready || is_lacking(local, slot);
         } else if (facts->in_recovery) {
             facts->slots_wait = logical_site_explain(local, slot, &found) || facts->slots_wait;
-        } else {
+        } else if (!slot->here.was_dropped) { /* slot_space_uv.c reports that. */
             explain_primary(slot, &found);
             facts->slots_consumed = facts->slots_consumed || slot_care_is_needed(slot->care);
         }
@@ -409,6 +409,7 @@ enum column {
     COLUMN_FAILOVER,
     COLUMN_ACTIVE,
     COLUMN_CARE,
+    COLUMN_DROPPED,
     COLUMN_STATE, /* Of the server that is followed. */
     COLUMN_SNAPSHOT,
     COLUMN_AHEAD = COLUMN_STATE, /* Of this server. */
@@ -458,6 +459,7 @@ static struct logical_slot *read_side(
     side->is_synced = read_flag(result, row, COLUMN_SYNCED);
     side->is_temporary = read_flag(result, row, COLUMN_TEMPORARY);
     side->is_active = read_flag(result, row, COLUMN_ACTIVE);
+    side->was_dropped = read_flag(result, row, COLUMN_DROPPED);
     side->may_keep = plugin != NULL ? logical_may_keep(local, name, plugin, database)
                                     : logical_keeps_found(local);
     side->care = has_failover ? SLOT_CARE_NONE
@@ -485,6 +487,7 @@ static void add_question(const struct local *local, bool is_here, struct text *s
         " coalesce(wal_status OPERATOR(pg_catalog.=) 'lost', false),"
         " " LOGICAL_IS_UNREADY ", %s, " LOGICAL_DATABASE ", temporary, %s, active, " LOGICAL_CARE,
         syncs ? "synced" : "false", syncs ? LOGICAL_HAS_FAILOVER : "false");
+    text_add(sql, ", " LOGICAL_WAS_DROPPED);
     if (!is_here) {
         text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
         add_names(local->logical, wants_copy, sql);

@@ -24,6 +24,10 @@ struct slot_copy {
 #define LOGICAL_SLOT_DIR "pg_catalog.concat('pg_replslot/', slot_name, '/"
 #define LOGICAL_IS_UNREADY \
     "(pg_catalog.pg_stat_file(" LOGICAL_SLOT_DIR FILES_UNREADY_NAME "'), true)).size IS NOT NULL"
+/* It is physical, and has replaced a logical slot that was filling the primary's disk. */
+#define SLOT_DROPPED_FILE PRODUCT_NAME ".disk_full"
+#define LOGICAL_WAS_DROPPED \
+    "(pg_catalog.pg_stat_file(" LOGICAL_SLOT_DIR SLOT_DROPPED_FILE "'), true)).size IS NOT NULL"
 /* It is logical and finished, and has its WAL. */
 #define LOGICAL_IS_USABLE                               \
     "NOT temporary AND confirmed_flush_lsn IS NOT NULL" \
@@ -56,6 +60,7 @@ struct logical_slot {
         uint64_t restart_lsn;
         uint64_t confirmed_lsn;
         bool is_lost;      /* PostgreSQL has removed WAL that it needs. */
+        bool was_dropped;  /* See LOGICAL_WAS_DROPPED. */
         bool is_unready;   /* Nobody may use it yet. */
         bool is_synced;    /* PostgreSQL itself keeps it ... */
         bool is_temporary; /* ... and has not finished it. */
@@ -75,6 +80,8 @@ struct logical_slot {
     bool was_passed;        /* Primary: its subscriber has confirmed WAL that was not here yet. */
     bool must_block;        /* Primary: it was lost, and the promotion could not block its name. */
     bool tried_to_keep;     /* Primary: see keep_and_block(). */
+    /* Standby: it has dropped its copy for disk space when the consumer was here; 0: it has not. */
+    uint64_t yielded_lsn;
     /* For logical_found_uv.c and logical_site_uv.c. */
     bool is_found;       /* The settings do not name it. Such slots come last. */
     bool is_let_go;      /* Standby: slots_uv.c is to drop what has this name here. */

@@ -92,6 +92,10 @@ CASES = [
     ({"n1 pgbaton_guard_rings": 2, "n1 pgbaton_lease": 0}, 30, []),  # A replica has no watchdog.
     ({"n2 pgbaton_watchdog_failed": 1}, 12, ["WatchdogFailed n2"]),
     ({"n2 pgbaton_slots_unready": 1}, 16, ["LogicalSlotNotReady n2"]),
+    ({"finding slot_consumer_stuck warning": 1}, 16, ["LogicalConsumerIsStuck"]),
+    ({"finding slot_consumer_stuck note accepted": 1}, 16, []),
+    ({"finding slot_retains_wal warning": 1}, 12, ["SlotEndangersTheDisk"]),
+    ({"finding slot_dropped_for_space warning": 1}, 12, ["LogicalSlotWasDropped"]),
     ({"patroni_is_paused": 1, "pgbaton_failover_possible": 0, "pgbaton_guard_rings": 2}, 30, []),
     ({"n1 patroni_is_paused": 1}, 731, ["StillPaused n1"]),
     ({"n3 pgbaton_log_lines_lost": 7}, 12, ["LogLinesLost n3"]),

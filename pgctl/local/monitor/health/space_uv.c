@@ -13,6 +13,7 @@
 #include "pgctl/datadir/files_space_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/monitor/health/slot_space_uv.h"
 
 #define EVERY_MS   5000
 #define REST_TIMES 50 /* So the sizes take at most 2 % of one processor. */
@@ -92,7 +93,8 @@ static void after_look(struct local *local, struct job *job)
         log_info("there is no reserve file for recovery on a full disk: %s", job->err.text);
     }
     look->has_warned = job->status != STATUS_OK;
-    args->space.sizes.bytes[SIZE_SLOT] = local->facts.clients.uses[PG_USE_SLOT].used;
+    args->space.sizes.bytes[SIZE_SLOT] =
+        u64_max(local->facts.clients.uses[PG_USE_SLOT].used, slot_space_most_bytes(local));
     if (args->data_dir_id == local->facts.record.data_dir_id) {
         tell(local, args->space);
     }
