@@ -71,6 +71,19 @@ enum status files_mark_slot(
     return status;
 }
 
+enum status files_flag_slot(
+    const struct files *files, const char *slot, const char *name, struct err *err)
+{
+    enum status status = STATUS_OK;
+
+    files_act_begin(files);
+    if (has_file(files, slot, "state")) {
+        status = write_file(files, slot, name, "", 0, err);
+    }
+    files_act_end(files);
+    return status;
+}
+
 /* NULL removes the file. */
 static enum status set_note(
     const struct files *files, const char *slot, const char *name, const char *text,

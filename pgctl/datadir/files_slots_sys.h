@@ -30,6 +30,10 @@ MUST_CHECK enum status files_mark_slot(
     const struct files *files, const char *slot, bool is_ready, struct err *err);
 bool files_is_slot_unready(const struct files *files, const char *slot);
 
+/* Creates an empty file in the directory of the slot. It does nothing if there is no such slot. */
+MUST_CHECK enum status files_flag_slot(
+    const struct files *files, const char *slot, const char *name, struct err *err);
+
 /* Writes the word of a slot, or removes it for "". The same for FILES_FAILOVER_NAME. It does
  * nothing if there is no such slot. */
 MUST_CHECK enum status files_note_slot(

@@ -64,7 +64,9 @@ static void report_primary(struct local *local, struct findings *found)
     for (uint32_t i = 0; i < logical->count; i++) {
         const struct logical_slot *slot = &logical->slots[i];
 
-        explain_primary(slot, found);
+        if (!slot->here.was_dropped) { /* slot_space_uv.c reports that. */
+            explain_primary(slot, found);
+        }
         if (slot->is_ordinary && slot->care != SLOT_CARE_NONE && slot->care != SLOT_CARE_LOST) {
             local->facts.slots_consumed = true;
             if (!slot_care_is_copied(slot->care)) {

@@ -281,6 +281,7 @@ enum column {
     COLUMN_ACTIVE,
     COLUMN_CARE,
     COLUMN_LACKS_FLAG,
+    COLUMN_DROPPED,
     COLUMN_STATE, /* Of the server that is followed. */
     COLUMN_SNAPSHOT,
     COLUMN_AHEAD = COLUMN_STATE, /* Of this server. */
@@ -326,6 +327,7 @@ static struct logical_slot *read_side(
     side->is_synced = read_flag(result, row, COLUMN_SYNCED);
     side->is_temporary = read_flag(result, row, COLUMN_TEMPORARY);
     side->is_active = read_flag(result, row, COLUMN_ACTIVE);
+    side->was_dropped = read_flag(result, row, COLUMN_DROPPED);
     side->may_keep = plugin != NULL ? logical_may_keep(local, name, plugin, database)
                                     : logical_keeps_found(local);
     side->is_expiring = is_here && read_flag(result, row, COLUMN_EXPIRING);
@@ -360,6 +362,7 @@ static void add_question(const struct local *local, bool is_here, struct text *s
         ", " LOGICAL_HAS_NOTE(FILES_FAILOVER_NAME),
         logical_identity(local), syncs ? "synced" : "false",
         syncs ? LOGICAL_HAS_FAILOVER : "false");
+    text_add(sql, ", " LOGICAL_WAS_DROPPED);
     if (!is_here) {
         text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
         add_names(local->logical, wants_copy, sql);
