@@ -704,6 +704,12 @@ ROW(SLOT_ONLY_IN_SITE, SLOTS, WARNING, 0,
     "slot, the subscriber can continue only after this node is promoted. The copy retains WAL, and "
     "is dropped after member_slots_ttl", "")
 
+TOPIC(BLOCKED_SLOTS, "Logical slots that were created on a replica")
+ROW(REPLICA_SLOT_BLOCKED, BLOCKED_SLOTS, WARNING, 0,
+    "the logical slot \"{*slot}\" was removed from this node, so its consumer is missing changes, "
+    "and a physical slot blocks its name",
+    "stop the consumer, drop that slot on this node, and let the consumer take a new snapshot")
+
 TOPIC(DURABILITY, "What a failover or a power cut would lose")
 ROW(FSYNC_OFF, DURABILITY, WARNING, 0,
     "fsync is off: a power failure destroys its data, including commits that it has acknowledged;",
