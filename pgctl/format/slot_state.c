@@ -12,6 +12,7 @@
 #define MAGIC          UINT32_C(0x1051CA1)
 #define CHECKSUM_AT    4
 #define CHECKED_AT     8
+#define VERSION_AT     8
 #define LENGTH_AT      12
 #define NAME_AT        16
 #define NAME_SIZE      64
@@ -95,6 +96,44 @@ bool slot_state_summarize(const uint8_t *bytes, size_t size, struct slot_summary
     if (size >= INVALIDATED_AT + sizeof(uint32_t) && number_at(bytes, INVALIDATED_AT) != 0) {
         summary->restart_lsn = 0;
     }
+    return true;
+}
+
+bool slot_state_read_layout(const uint8_t *bytes, size_t size, struct slot_layout *layout)
+{
+    if (size < SIZE_MIN || size > SLOT_STATE_SIZE || number_at(bytes, 0) != MAGIC ||
+        number_at(bytes, LENGTH_AT) != size - NAME_AT ||
+        number_at(bytes, CHECKSUM_AT) != crc32c(0, &bytes[CHECKED_AT], size - CHECKED_AT)) {
+        return false;
+    }
+    *layout = (struct slot_layout){.version = number_at(bytes, VERSION_AT), .size = (uint32_t)size};
+    return true;
+}
+
+bool slot_name_is_valid(const char *name)
+{
+    const size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_");
+
+    return length > 0 && length < NAME_SIZE && name[length] == '\0';
+}
+
+static void put_number(struct slot_state *state, uint32_t at, uint32_t number)
+{
+    memcpy(&state->bytes[at], &number, sizeof number);
+}
+
+/* In such a slot each field but the name is zero. */
+bool slot_state_make_physical(struct slot_layout layout, const char *name, struct slot_state *state)
+{
+    if (layout.size < SIZE_MIN || layout.size > SLOT_STATE_SIZE || !slot_name_is_valid(name)) {
+        return false;
+    }
+    *state = (struct slot_state){.size = layout.size};
+    put_number(state, 0, MAGIC);
+    put_number(state, VERSION_AT, layout.version);
+    put_number(state, LENGTH_AT, layout.size - NAME_AT);
+    memcpy(&state->bytes[NAME_AT], name, strlen(name) + 1);
+    put_number(state, CHECKSUM_AT, find_checksum(state));
     return true;
 }
 

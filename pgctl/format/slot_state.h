@@ -50,6 +50,22 @@ struct slot_summary {
 /* Reads the file of any slot. False if the bytes are no such file. */
 bool slot_state_summarize(const uint8_t *bytes, size_t size, struct slot_summary *summary);
 
+/* What the files of all slots of one major version have in common. */
+struct slot_layout {
+    uint32_t version;
+    uint32_t size; /* Of the whole file; 0: not known. */
+};
+
+/* False if the bytes are not the undamaged file of a slot. */
+bool slot_state_read_layout(const uint8_t *bytes, size_t size, struct slot_layout *layout);
+
+/* True if PostgreSQL accepts this name for a slot. Such a name is safe in a path and in SQL. */
+bool slot_name_is_valid(const char *name);
+
+/* Makes the file of a physical slot that retains no WAL. False if an argument is not valid. */
+bool slot_state_make_physical(
+    struct slot_layout layout, const char *name, struct slot_state *state);
+
 /* True if transaction `a` is `b` or a later one. Their numbers begin anew after four billion. */
 bool slot_xid_reaches(uint32_t a, uint32_t b);
 

@@ -52,6 +52,7 @@
 #include "pgctl/local/service/priority_uv.h"
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/slots/replica_slots_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/local/watch_uv.h"
 
@@ -116,7 +117,7 @@ static const struct monitor table[] = {
     {.run = checkpoint_after_promotion},
     {.run = checkpoint_watch, .forget = checkpoint_forget},
     {.run = promote_archive_skipped, .waits = IN_HASTE | BUSY},
-    {.run = slots_tend},
+    {.run = slots_tend, .forget = replica_slots_forget},
     {.run = logical_tend, .forget = logical_forget},
     {.run = sync_watch},
     {.run = sync_tend, .forget = sync_forget},

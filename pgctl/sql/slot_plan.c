@@ -99,11 +99,13 @@ static const char *why_drop(const struct slot_scene *scene, const struct slot_fo
     const struct slot_wish *wish = find_wish(scene, slot->name);
 
     if (scene->is_paused || slot->is_active || slot->is_spared || slot_is_builtin(slot->name) ||
-        awaits_reader(scene, slot)) {
+        slot->is_blocked || awaits_reader(scene, slot)) {
         return NULL;
     }
     if (slot->is_logical) {
-        return scene->in_recovery && scene->follows
+        const bool is_users = slot->is_unmarked && !slot->was_ours;
+
+        return scene->in_recovery && scene->follows && !is_users
                    ? "it is logical, and would only retain WAL on a replica. To keep such a slot, "
                      "list it in ignore_slots"
                    : NULL;

@@ -3,8 +3,9 @@
  *
  * A slot that nobody needs would keep WAL until the disk is full, so it is dropped. But a drop
  * cannot be undone. So no slot is dropped in a pause, and an unknown slot that is new or had a
- * reader gets as much time as the slot of an absent member. The logical slots of the settings are
- * not planned here; see pgctl/local/slots/logical_uv.c.
+ * reader gets as much time as the slot of an absent member. A logical slot that a user has created
+ * on a standby stays, because its consumer would create a new one and skip changes. The logical
+ * slots of the settings are not planned here; see pgctl/local/slots/logical_uv.c.
  */
 #ifndef PGBATON_PGCTL_SLOT_PLAN_H
 #define PGBATON_PGCTL_SLOT_PLAN_H
@@ -18,7 +19,12 @@ struct slot_found {
     bool is_active;
     bool is_lost; /* PostgreSQL has removed WAL that it needs. */
     bool has_xmin;
-    bool is_spared; /* It is never dropped here: ignore_slots names it, for example. */
+    bool is_spared;  /* It is never dropped here: ignore_slots names it, for example. */
+    bool is_blocked; /* It stands for a slot that a user had created on this node; never dropped. */
+    /* It is logical, its version can decode on a standby, and nothing marks it as a copy or as the
+     * slot of a former primary. So on a standby a user has created it there, unless `was_ours`. */
+    bool is_unmarked;
+    bool is_for_changes; /* It is a lasting logical slot, or blocks the name of the primary's. */
     uint64_t restart_lsn;
 
     /* slot_plan_remember() carries these from one look to the next. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "pgctl/format/slot_names.h"
 #include "tests/lib/test.h"
 
 /* Slot "x" of PostgreSQL 15, with plugin pgoutput. */
@@ -124,6 +125,43 @@ static void test_transactions_are_compared_across_their_last_number(void **state
     assert_false(slot_xid_reaches(UINT32_MAX - 5, 5));
 }
 
+static void test_a_physical_slot_is_made_in_the_layout_of_any_other(void **state)
+{
+    struct slot_state logical;
+    struct slot_state physical;
+    struct slot_layout layout;
+    struct slot_summary summary;
+
+    (void)state;
+    assert_true(slot_state_read(HEAD NAME REST, "x", &logical));
+    assert_true(slot_state_read_layout(logical.bytes, logical.size, &layout));
+    assert_true(slot_state_make_physical(layout, "cdc", &physical));
+    assert_true(slot_state_read_layout(physical.bytes, physical.size, &layout));
+    assert_true(layout.version == 2 && layout.size == logical.size);
+    assert_true(slot_state_summarize(physical.bytes, physical.size, &summary));
+    assert_true(!summary.is_logical && summary.is_persistent && summary.restart_lsn == 0);
+
+    assert_false(slot_state_make_physical(layout, "../cdc", &physical));
+    assert_false(slot_state_make_physical((struct slot_layout){2, 0}, "cdc", &physical));
+    assert_false(slot_state_make_physical((struct slot_layout){2, 513}, "cdc", &physical));
+    logical.bytes[100] ^= 1;
+    assert_false(slot_state_read_layout(logical.bytes, logical.size, &layout));
+}
+
+static void test_a_set_of_names_takes_each_valid_name_once(void **state)
+{
+    static struct slot_names names;
+    char bytes[32];
+    struct text text;
+
+    (void)state;
+    assert_true(slot_names_parse(&names, "\n a  b_2 a\n"));
+    assert_false(slot_names_parse(&names, "../x it's " ZEROS_16 ZEROS_16 " c"));
+    text_init(&text, bytes, sizeof bytes);
+    slot_names_print(&names, &text);
+    assert_string_equal(bytes, "a b_2 c");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -133,6 +171,8 @@ int main(void)
         cmocka_unit_test(test_the_file_of_any_slot_is_summarized),
         cmocka_unit_test(test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps),
         cmocka_unit_test(test_transactions_are_compared_across_their_last_number),
+        cmocka_unit_test(test_a_physical_slot_is_made_in_the_layout_of_any_other),
+        cmocka_unit_test(test_a_set_of_names_takes_each_valid_name_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

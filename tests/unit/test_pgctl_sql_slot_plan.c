@@ -107,6 +107,22 @@ static void test_a_standby_keeps_logical_slots_until_it_follows_another_primary(
     assert_plan(&scene, "drop subscription");
 }
 
+static void test_a_users_slot_on_a_standby_stays_and_so_does_its_block(void **state)
+{
+    struct slot_found found[] = {
+        FOUND(.name = "own", .is_logical = true, .is_unmarked = true),
+        FOUND(.name = "invalidated", .is_logical = true, .is_unmarked = true, .is_lost = true),
+        FOUND(.name = "blocked", .is_blocked = true),
+        FOUND(.name = "former_setting", .is_logical = true, .is_unmarked = true, .was_ours = true),
+        FOUND(.name = "leftover", .is_logical = true),
+    };
+    struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
+
+    (void)state;
+    scene.in_recovery = scene.follows = true;
+    assert_plan(&scene, "drop former_setting, drop leftover");
+}
+
 static void test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not(void **state)
 {
     struct slot_found first[] = {
@@ -249,6 +265,7 @@ int main(void)
         cmocka_unit_test(test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine),
         cmocka_unit_test(test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause),
         cmocka_unit_test(test_a_standby_keeps_logical_slots_until_it_follows_another_primary),
+        cmocka_unit_test(test_a_users_slot_on_a_standby_stays_and_so_does_its_block),
         cmocka_unit_test(test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not),
         cmocka_unit_test(test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_leaves),
         cmocka_unit_test(test_a_new_slot_waits_for_its_first_reader),

@@ -58,6 +58,7 @@
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/hosts_uv.h"
+#include "pgctl/local/slots/replica_slots_uv.h"
 #include "pgctl/record.h"
 
 #define BASEBACKUP_TRIES 2
@@ -1258,9 +1259,14 @@ static void begin(struct local *local)
         local->action.system_identifier != 0 ? ask_identity : try_tablespaces);
 }
 
+static void save_slots(struct local *local)
+{
+    replica_slots_save(local, begin);
+}
+
 static void keep_lost(struct local *local)
 {
-    lost_keep(local, begin);
+    lost_keep(local, save_slots);
 }
 
 void action_clone(struct local *local)

@@ -41,6 +41,7 @@
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/record_uv.h"
+#include "pgctl/local/slots/replica_slots_uv.h"
 #include "pgctl/record.h"
 #include "pgctl/version.h"
 
@@ -155,6 +156,11 @@ static void compare_wal(struct local *local)
 static void keep_lost(struct local *local)
 {
     lost_keep(local, step_next);
+}
+
+static void save_slots(struct local *local)
+{
+    replica_slots_save(local, step_next);
 }
 
 /* --- 2. The source's checkpoint. --- */
@@ -734,6 +740,7 @@ static local_step *const steps[] = {
     confirm_end,
     compare_wal,
     keep_lost,
+    save_slots,
     connect_to_source,
     ask_source,
     clone_check_source,

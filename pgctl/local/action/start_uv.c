@@ -25,6 +25,7 @@
 #include "pgctl/datadir/files_copy_log_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_left_sys.h"
+#include "pgctl/datadir/files_replica_slots_sys.h"
 #include "pgctl/datadir/files_self_signed_sys.h"
 #include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/datadir/files_tail_sys.h"
@@ -345,6 +346,7 @@ struct prepare_args {
     struct slot_copy *copies;
     uint32_t copy_count;
     bool is_demoted;                /* The other site may lack its slots, see logical_site_uv.c. */
+    bool was_primary;               /* It starts as a standby now. */
     struct files_copy_log copy_log; /* Its inlet is "" if the log is not copied. */
 };
 
@@ -416,6 +418,16 @@ static void begin_copy_log(const struct files *files, struct files_copy_log *cop
     }
 }
 
+/* A failure must not cost the cluster this server. replica_slots_uv.c then tries again. */
+static void block_replica_slots(const struct files *files, bool was_primary)
+{
+    struct err err;
+
+    if (files_block_replica_slots(files, was_primary, &err) != STATUS_OK) {
+        log_warning("could not prepare the logical slots of this node: %s", err.text);
+    }
+}
+
 /*
  * Somebody else may have started a server since ours ended, and it would keep the next one from
  * starting. First the directory is closed, so that nobody can start another; then that server is
@@ -454,6 +466,7 @@ static enum status work_prepare(struct job *job, struct err *err)
     status = files_clean_up(&job->files, err);
     if (status == STATUS_OK) {
         files_pad_wal(&job->files, args->shape);
+        block_replica_slots(&job->files, args->was_primary);
     }
     if (status == STATUS_OK && args->is_demoted) {
         status = files_own_slots(&job->files, err);
@@ -549,6 +562,7 @@ static void write_files(struct local *local)
         (uint32_t)u64_max(local->control.timeline, local->control.min_recovery.timeline);
     args->shape = (struct wal_shape){
         .segment_bytes = local->control.segment_bytes, .page_bytes = local->control.page_bytes};
+    args->was_primary = !is_writable_start(local) && controldata_is_primarys(&local->control);
     plan_cut_record(local, job);
     if (local->pg.copy_log && !local->action.observed) {
         files_name_copy_log(

@@ -24,11 +24,13 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/slot_block_sys.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
+#include "pgctl/local/slots/replica_slots_uv.h"
 #include "pgctl/slot_places.h"
 #include "pgctl/sql/slot_plan.h"
 #include "pgctl/sql/standby_slots.h"
@@ -420,7 +422,18 @@ enum column {
     COLUMN_CONFIRMED_LSN,  /* NULL while a logical slot is being made. */
     COLUMN_FAILOVER,
     COLUMN_STANDBY_SLOTS,
+    COLUMN_OF_CLUSTER, /* See struct slot_dir. */
+    COLUMN_BLOCKED,
 };
+
+#define HAS_FILE(ending)                                                                   \
+    "(pg_catalog.pg_stat_file(pg_catalog.concat('pg_replslot/', slot_name, '" ending "')," \
+    " true)).size IS NOT NULL"
+#define HAS_CARE      HAS_FILE("/" SLOT_CARE_FILE)
+#define HAS_FORMER    HAS_FILE("/" SLOT_FORMER_FILE)
+#define HAS_CLAIM     HAS_FILE(SLOT_CLAIM_ENDING)
+#define IS_OF_CLUSTER HAS_CARE " OR " HAS_FORMER " OR " HAS_CLAIM " OR " LOGICAL_IS_UNREADY
+#define IS_BLOCKED    "plugin IS NULL AND " HAS_FILE("/" SLOT_BLOCKED_FILE)
 
 static void add_look(const struct local *local, struct text *sql)
 {
@@ -435,7 +448,8 @@ static void add_look(const struct local *local, struct text *sql)
         " (pg_catalog.parse_ident((pg_catalog.pg_identify_object(1262, datoid, 0)).name))[1] END,"
         " active, wal_status OPERATOR(pg_catalog.=) 'lost', xmin IS NOT NULL, restart_lsn,"
         " temporary OR %s AND pg_catalog.pg_is_in_recovery(), confirmed_flush_lsn, %s,"
-        " coalesce(pg_catalog.current_setting('" STANDBY_SLOTS_PARAMETER "', true), '')"
+        " coalesce(pg_catalog.current_setting('" STANDBY_SLOTS_PARAMETER "', true), ''),"
+        " " IS_OF_CLUSTER ", " IS_BLOCKED
         " FROM (SELECT) AS server LEFT JOIN pg_catalog.pg_get_replication_slots() ON true"
         " ORDER BY slot_name",
         syncs ? "synced" : "false", syncs ? LOGICAL_HAS_FAILOVER : "false");
@@ -495,6 +509,22 @@ static bool is_left_to_logical(struct local *local, const struct sql_result *res
            (logical_must_look(local) && slots_find(local, name) == NULL);
 }
 
+static void read_marks(
+    const struct local *local, const struct sql_result *result, uint32_t row,
+    struct slot_found *slot)
+{
+    const bool is_of_cluster = read_flag(result, row, COLUMN_OF_CLUSTER);
+    const bool is_lasting = read_lsn(result, row, COLUMN_CONFIRMED_LSN) != 0 &&
+                            !read_flag(result, row, COLUMN_POSTGRES_KEEPS);
+
+    slot->is_blocked = read_flag(result, row, COLUMN_BLOCKED);
+    slot->is_unmarked = is_lasting && pg_decodes_on_standby(local->data_version) &&
+                        !is_of_cluster && !read_flag(result, row, COLUMN_FAILOVER);
+    slot->is_for_changes = slot->is_logical
+                               ? is_lasting && !slot_is_of_one_table(slot->name)
+                               : is_of_cluster || slots_is_logical_setting(local, slot->name);
+}
+
 static void read_slot(
     struct local *local, const struct sql_result *result, uint32_t row, struct slot_found *slot)
 {
@@ -519,6 +549,7 @@ static void read_slot(
         .restart_lsn = read_lsn(result, row, COLUMN_RESTART_LSN),
     };
     text_copy_cut(slot->name, sizeof slot->name, name);
+    read_marks(local, result, row, slot);
 }
 
 static bool is_uncopied(struct local *local, const struct slot_found *slot)
@@ -603,6 +634,7 @@ static void plan_round(struct local *local, const struct sql_result *result)
     ASSERT(round->plan.steps != NULL);
     slot_plan_make(&scene, &round->plan);
     note_room(local, round->plan.needed, scene.most);
+    replica_slots_take(local, &scene);
 
     scene.wishes = NULL;
     scene.wish_count = 0;
@@ -655,7 +687,7 @@ uint32_t slots_room_for_logical(const struct local *local)
 void slots_tend(struct local *local)
 {
     const uint64_t now_ms = clock_boot_ms();
-    char data[1536];
+    char data[3072];
     struct text sql;
 
     if (!local->slots_known || local->slots_running || local->busy || !watch_is_up(local) ||
