@@ -610,6 +610,8 @@ int change_recall(struct restore *restore)
         OPERATION_FIELD("in", CHARS, struct restore, facts.in),
         OPERATION_FIELD("out", CHARS, struct restore, facts.out),
         OPERATION_FIELD("roles", CHARS, struct restore, facts.roles),
+        OPERATION_FIELD("subscribed", CHARS, struct restore, facts.subscribed),
+        OPERATION_FIELD("most_slots", NUMBER, struct restore, facts.most_slots),
         OPERATION_FIELD("line", NUMBER, struct restore, recovery.plan.line),
         OPERATION_FIELD("timeline", NUMBER, struct restore, recovery.plan.timeline),
         OPERATION_FIELD("highest", NUMBER, struct restore, recovery.plan.highest),

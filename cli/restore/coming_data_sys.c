@@ -13,7 +13,9 @@
 #include "base/path.h"
 #include "cli/kit/carry_sys.h"
 #include "cli/output/visible.h"
+#include "cli/pitr/consumers_sys.h"
 #include "cli/pitr/timelines_sys.h"
+#include "cli/restore/blocked_slots_sys.h"
 #include "cli/restore/directory_sets_sys.h"
 #include "cli/restore/serving_primary_sys.h"
 #include "pgctl/record.h"
@@ -28,6 +30,18 @@ static enum status give_logins(const struct restore *restore, struct err *err)
         err_add_context(err, "could not set up the daemon's logins in these data");
     }
     return status != STATUS_OK ? status : serving_stop(restore, restore->recovery.dir, err);
+}
+
+static enum status disable_subscriptions(
+    const struct restore *restore, const char *slots, struct err *err)
+{
+    const enum status status =
+        consumers_disable_subscriptions(&restore->recovery, "template1", slots, err);
+
+    if (status != STATUS_OK) {
+        err_add_context(err, "could not disable the subscriptions in these data");
+    }
+    return status;
 }
 
 /* They keep their locks, and no client is left that would finish them. */
@@ -104,6 +118,7 @@ enum status coming_recover(struct restore *restore, struct err *err)
     }
     status = coming_discard(restore, err);
     status = status != STATUS_OK ? status : recover(&restore->recovery, err);
+    status = status != STATUS_OK ? status : disable_subscriptions(restore, "", err);
     status = status != STATUS_OK ? status : serving_ask_roles(restore, err);
     return status != STATUS_OK ? status : give_logins(restore, err);
 }
@@ -211,10 +226,15 @@ enum status coming_seal(struct restore *restore, struct err *err)
     if (status == STATUS_OK && text_starts_with(restore->facts.in, RESTORE_BEFORE)) {
         status = serving_stop(restore, recovery->dir, err);
         status = status != STATUS_OK ? status : recovery_replay(recovery, err);
+        /* A subscription continues if the restored data have not used its slot. */
+        if (status == STATUS_OK) {
+            status = disable_subscriptions(restore, restore->facts.subscribed, err);
+        }
         status = status != STATUS_OK ? status : give_logins(restore, err);
     }
     status = status != STATUS_OK ? status : recovery_end(recovery, err);
     status = status != STATUS_OK ? status : check_timelines(restore, &timeline, err);
+    status = status != STATUS_OK ? status : blocked_slots_write(restore, err);
     status = status != STATUS_OK ? status : note_left(restore, timeline, err);
     status = status != STATUS_OK ? status : give_record(restore, err);
     return status != STATUS_OK ? status

@@ -144,7 +144,7 @@ static enum status plan_recovery(struct restore *restore, struct err *err)
     (void)printf("All commits after that time will be lost, in all databases, including those made "
                  "while the restore runs. Roles, passwords and sequences are reverted too\n"
                  "All replication slots will be lost. The daemon recreates the members' slots and "
-                 "those in the setting `slots`\n");
+                 "the physical ones in the setting `slots`\n");
     return tell_cluster(restore, err);
 }
 
@@ -241,7 +241,7 @@ enum status plan_undo(struct restore *restore, struct err *err)
     (void)printf(
         "The undo uses \"%s\", whose server stopped at %s\n"
         "All commits since that restore will be lost, and the replication slots revert to their "
-        "state before it\n",
+        "state before it, unless they were recreated since\n",
         dir, recovery_print_time(&restore->recovery, (uint64_t)info.st_mtime * 1000000, time));
     return tell_cluster(restore, err);
 }

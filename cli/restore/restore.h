@@ -11,6 +11,7 @@
 
 #define RESTORE_END_SIZE   32
 #define RESTORE_ROLES_SIZE 8192
+#define RESTORE_SLOTS_SIZE 4096
 #define RESTORE_UNDO       "--undo"
 
 /* The journal has these numbers. */
@@ -30,6 +31,9 @@ struct restore_facts {
     char in[RESTORE_END_SIZE];      /* The set that comes in, ... */
     char out[RESTORE_END_SIZE];     /* ... and what the present one becomes. */
     char roles[RESTORE_ROLES_SIZE]; /* SQL that gives the daemon's roles their present logins. */
+    /* The slots that the subscriptions of the present data use, as an SQL array; "": not known. */
+    char subscribed[RESTORE_SLOTS_SIZE];
+    uint32_t most_slots; /* max_replication_slots; 0: not known. */
 };
 
 struct restore {

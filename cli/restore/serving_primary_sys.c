@@ -80,6 +80,7 @@ int serving_as_owner(struct restore *restore, serving_step *step)
         *plan = work.result.plan;
         plan->label[sizeof plan->label - 1] = facts->roles[sizeof facts->roles - 1] = '\0';
         facts->in[sizeof facts->in - 1] = facts->out[sizeof facts->out - 1] = '\0';
+        facts->subscribed[sizeof facts->subscribed - 1] = '\0';
     }
     return status < 0 ? ctl_fail(&err) : status;
 }
@@ -167,20 +168,20 @@ enum status serving_tell_slots(const struct restore *restore, struct err *err)
         "SELECT (SELECT string_agg(slot_name, ', ' ORDER BY slot_name) FROM pg_replication_slots"
         " WHERE slot_type = 'logical' AND NOT temporary),"
         " (SELECT string_agg(regexp_replace(subname, '[[:cntrl:]]', '?', 'g'), ', '"
-        " ORDER BY subname) FROM pg_subscription)";
+        " ORDER BY subname) FROM pg_subscription WHERE subslotname IS NOT NULL)";
     struct query *query;
     const enum status status = ask(restore, sql, &query, err);
 
     if (status == STATUS_OK && query_value(query, 0, 0) != NULL) {
         (void)printf(
-            "The consumers of these logical slots received changes that the cluster will no longer "
-            "have, so resynchronize them: %s\n",
+            "The names of these logical slots will be blocked. Their consumers received changes "
+            "that the cluster will no longer have, so resynchronize them: %s\n",
             query_value(query, 0, 0));
     }
     if (status == STATUS_OK && query_value(query, 0, 1) != NULL) {
         (void)printf(
-            "The publishers of these subscriptions do not resend the lost changes, so copy their "
-            "tables again: %s\n",
+            "These subscriptions will be disabled. Their publishers do not resend the lost "
+            "changes, so copy their tables again: %s\n",
             query_value(query, 0, 1));
     }
     query_close(query);
@@ -385,6 +386,25 @@ enum status serving_ask_roles(struct restore *restore, struct err *err)
     return status;
 }
 
+static enum status ask_replication(struct restore *restore, struct err *err)
+{
+    static const char sql[] =
+        "SELECT ARRAY(SELECT subslotname FROM pg_subscription WHERE subslotname IS NOT NULL),"
+        " current_setting('max_replication_slots')";
+    struct restore_facts *facts = &restore->facts;
+    struct query *query;
+    const enum status status = ask(restore, sql, &query, err);
+
+    if (status == STATUS_OK) {
+        if (!text_copy(facts->subscribed, sizeof facts->subscribed, query_value(query, 0, 0))) {
+            facts->subscribed[0] = '\0';
+        }
+        facts->most_slots = (uint32_t)strtoul(query_value(query, 0, 1), NULL, 10);
+    }
+    query_close(query);
+    return status;
+}
+
 enum status serving_leave(struct restore *restore, struct err *err)
 {
     struct restore_facts *facts = &restore->facts;
@@ -404,5 +424,6 @@ enum status serving_leave(struct restore *restore, struct err *err)
     query_close(query);
     facts->left_wall_ms = clock_wall_ms();
     (void)serving_archive(restore);
-    return serving_ask_roles(restore, err);
+    return ask_replication(restore, err) == STATUS_OK ? serving_ask_roles(restore, err)
+                                                      : err->status;
 }

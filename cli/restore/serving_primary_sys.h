@@ -47,7 +47,7 @@ bool serving_archive(struct restore *restore);
 MUST_CHECK enum status serving_ask_roles(struct restore *restore, struct err *err);
 
 /* The last look at the primary. REFUSED if it has another timeline than the plan. Sets
- * `facts.left_wall_ms`, and brings the WAL up to then into the archive. */
+ * `facts.left_wall_ms`, `subscribed` and `most_slots`, and archives the WAL up to then. */
 MUST_CHECK enum status serving_leave(struct restore *restore, struct err *err);
 
 /* Stops the server of this directory, if one runs. */

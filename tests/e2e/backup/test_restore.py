@@ -9,6 +9,8 @@ import pytest
 
 import manual
 import net
+import subscriber
+from connector_helpers import run_connector, slot_kinds, subjects
 from lab import POSTGRES_PROGRAMS, clean_environment, own_by_postgres
 from restore_helpers import (
     AS_POSTGRES, PATIENCE, ask_copy, await_archive, await_story, backups, codes, kept, make_dir,
@@ -147,6 +149,82 @@ def test_the_cluster_goes_back_tries_again_and_undoes_it(lab):
     assert not lab.rest(name, "/cluster")[1].get("losses")
     assert "The undo uses" in restore(lab, name, "--undo", "--check")
     lab.wait_for(lambda: "restore_keeps_data" in codes(lab, name), "the note")
+
+
+class Partner(subscriber.Subscriber):
+    """It subscribes to the cluster, and it publishes too."""
+
+    def _popen(self, program, *arguments):
+        more = ("-c", "wal_level=logical") if program == "postgres" else ()
+        return super()._popen(program, *arguments, *more)
+
+
+def test_a_restore_stops_each_consumer_and_an_undo_frees_those_that_have_waited(lab):
+    name = lab.primary()
+    subscriptions = "SELECT subname, subenabled, subslotname FROM pg_subscription ORDER BY 1"
+
+    def change(i):
+        lab.sql(name, "INSERT INTO changes VALUES (%s); INSERT INTO probe VALUES ('', %s)", i, i)
+        lab.sql(partner.dsn, "INSERT INTO waits VALUES (%s); INSERT INTO moves VALUES (%s)", i, i)
+
+    def await_rows(table, rows):
+        lab.wait_for(lambda: [i for i, in lab.sql(name, f"TABLE {table} ORDER BY 1")] == rows,
+                     f"the rows {rows} in {table}")
+
+    lab.sql(name, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+                  " WHERE slot_name = 'reader'")
+    lab.sql(name, "CREATE TABLE changes (id int)")
+    lab.sql(name, "DELETE FROM pg_subscription")  # An earlier test has left one without a server.
+    with Partner(lab) as partner:
+        for each in ("waits", "moves"):
+            lab.sql(partner.dsn, f"CREATE TABLE {each} (i int)")
+            lab.sql(partner.dsn, f"CREATE PUBLICATION {each} FOR TABLE {each}")
+            lab.sql(name, f"CREATE TABLE {each} (i int)")
+            lab.sql(name, f"CREATE SUBSCRIPTION {each} CONNECTION '{partner.dsn}'"
+                          f" PUBLICATION {each} WITH (copy_data = false)")
+        partner.subscribe(create_slot=True)
+        lab.patch_config({"slots": subscriber.DCS["slots"]})
+        assert run_connector(lab, name, "waiting") == []
+        change(1)
+        await_rows("waits", [1])
+        moment = lab.sql(name, "SELECT now()::text")[0][0]
+        assert run_connector(lab, name, "moving") == []  # It is younger than the target.
+        change(2)
+        await_rows("waits", [1, 2])
+        await_rows("moves", [1, 2])
+        assert run_connector(lab, name, "waiting") == [1, 2]
+        partner.assert_has_each_row_once()
+
+        refused(lab, name, "--to", moment, "--force", env=["PGBATONCTL_KILL_AT=after:seal"])
+        said = restore(lab, name, "--to", moment, "--force")
+        blocked = dict.fromkeys(["moving", subscriber.SLOT, "waiting"], "physical")
+        assert slot_kinds(lab, name) == blocked and set(blocked) <= set(said.split())
+        assert lab.sql(name, subscriptions) == [("moves", False, None), ("waits", False, None)]
+        change(3)
+        assert run_connector(lab, name, "waiting") is None
+        lab.wait_for(lambda: subjects(lab, name, "slot_lost_in_failover") == sorted(blocked),
+                     "the findings")
+        lab.wait_for(lambda: all({"moving", "waiting"} <= set(slot_kinds(lab, replica) or ())
+                                 for replica in lab.replicas()), "the names on the replicas")
+
+        lab.sql(name, "SELECT pg_drop_replication_slot('moving')")
+        assert run_connector(lab, name, "moving") == []
+        lab.sql(name, "ALTER SUBSCRIPTION moves SET (slot_name = moves)")
+        lab.sql(name, "ALTER SUBSCRIPTION moves ENABLE")
+        lab.wait_for(lambda: lab.sql(name, "SELECT 1 FROM moves WHERE i = 3"), "the new row")
+
+        restore(lab, name, "--undo", "--force")
+        assert lab.sql(name, subscriptions) == [("moves", False, None), ("waits", True, "waits")]
+        change(4)
+        assert run_connector(lab, name, "moving") is None
+        assert run_connector(lab, name, "waiting") == [4]
+        await_rows("waits", [1, 2, 3, 4])
+        lab.wait_for(lambda: partner.rows() == [("", 1), ("", 2), ("", 4)], "the subscriber")
+
+        lab.sql(name, "DROP SUBSCRIPTION waits")
+        lab.patch_config({"slots": None})
+        lab.sql(partner.dsn, "DROP SUBSCRIPTION probes")
+    lab.sql(name, "SELECT pg_drop_replication_slot('waiting'), pg_drop_replication_slot('moving')")
 
 
 @pytest.mark.long
