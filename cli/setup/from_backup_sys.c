@@ -16,11 +16,13 @@
 #include "base/number.h"
 #include "cli/kit/place_sys.h"
 #include "cli/kit/run_sys.h"
+#include "cli/pitr/consumers_sys.h"
 #include "cli/pitr/fetch_sys.h"
 #include "cli/pitr/repository/archive_sys.h"
 #include "cli/pitr/timelines_sys.h"
 #include "cli/prompt_sys.h"
 #include "cli/provision/backup_access.h"
+#include "cli/setup/from_backup_slots_sys.h"
 #include "cli/setup/from_server.h"
 #include "cli/setup/import_config_sys.h"
 #include "cli/setup/import_needs_sys.h"
@@ -456,7 +458,9 @@ static enum status change_catalog(const struct setup *job, struct err *err)
     sql_add_literal(&sql, job->plan.superuser_password);
     if (recovery_run_secret(&job->recovery, "postgres", sql.data, err) != STATUS_OK ||
         (job->choice.is_copy &&
-         run_sql(&job->recovery, "postgres", end_subscriptions, err) != STATUS_OK)) {
+         run_sql(&job->recovery, "postgres", end_subscriptions, err) != STATUS_OK) ||
+        (job->choice.is_lost &&
+         consumers_disable_subscriptions(&job->recovery, "postgres", "", err) != STATUS_OK)) {
         return err->status;
     }
     return run_sql(&job->recovery, "postgres", lock_old_roles, err);
@@ -560,7 +564,9 @@ static int explain_failure(const struct recovery *recovery, const struct err *er
 
 static int fetch(void *argument)
 {
+    static struct lost_slots slots;
     struct setup *job = argument;
+    const bool is_lost = job->choice.is_lost;
     struct recovery *recovery = &job->recovery;
     struct imported imported = {
         .ctl = job->ctl, .recovery = recovery, .facts = list_facts(&job->choice)};
@@ -573,9 +579,11 @@ static int fetch(void *argument)
     if (recovery_run(recovery, &err) != STATUS_OK || change_catalog(job, &err) != STATUS_OK ||
         import_check_databases(recovery, &lacks, &err) != STATUS_OK ||
         import_ask_locale(recovery, imported.locale, &err) != STATUS_OK ||
+        (is_lost && lost_slots_ask(recovery, &slots, &err) != STATUS_OK) ||
         recovery_end(recovery, &err) != STATUS_OK ||
         (takes_stanza_over(job) && note_left(job, &err) != STATUS_OK) ||
-        import_take(&imported, &err) != STATUS_OK) {
+        import_take(&imported, &err) != STATUS_OK ||
+        (is_lost && lost_slots_block(job->ctl, recovery, &slots, &err) != STATUS_OK)) {
         return explain_failure(recovery, &err);
     }
     import_check_parameters(recovery, &lacks);

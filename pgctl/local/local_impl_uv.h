@@ -106,7 +106,7 @@ struct local_awaits {
     X(backup) X(clients) X(doubts) X(file_copy) X(resent_wal) X(segment_end) \
     X(conf_files) X(demotion_wal) X(dynamic_copy) X(edits) X(failed_start) X(follow) X(guard_link) \
     X(held) X(high_water) X(keep_out) X(wal_start) X(libraries) X(logical) X(look) X(lost) \
-    X(make_room) X(measure) X(member_list) X(passwords) X(replica_slots) \
+    X(make_room) X(measure) X(member_list) X(passwords) X(replica_slots) X(slot_record) \
     X(missing) X(monitors) X(mute) X(own_sessions) X(priority) X(probe) X(promotion) X(receiver) \
     X(progress) X(push_look) X(space_look) X(tablespaces) \
     X(by_hand) X(hba_state) X(installed) X(sort_order) X(subscriptions) \

@@ -53,6 +53,7 @@
 #include "pgctl/local/service/sessions_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/replica_slots_uv.h"
+#include "pgctl/local/slots/slot_record_uv.h"
 #include "pgctl/local/slots/slots_uv.h"
 #include "pgctl/local/watch_uv.h"
 
@@ -117,6 +118,7 @@ static const struct monitor table[] = {
     {.run = checkpoint_after_promotion},
     {.run = checkpoint_watch, .forget = checkpoint_forget},
     {.run = promote_archive_skipped, .waits = IN_HASTE | BUSY},
+    {.run = slot_record_watch, .forget = slot_record_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = slots_tend, .forget = replica_slots_forget},
     {.run = logical_tend, .forget = logical_forget},
     {.run = sync_watch},

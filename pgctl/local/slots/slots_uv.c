@@ -31,6 +31,7 @@
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
 #include "pgctl/local/slots/replica_slots_uv.h"
+#include "pgctl/local/slots/slot_record_uv.h"
 #include "pgctl/slot_places.h"
 #include "pgctl/sql/slot_plan.h"
 #include "pgctl/sql/standby_slots.h"
@@ -69,6 +70,7 @@ static struct slot_round *round_of(struct local *local)
 
 void slots_free(struct local *local)
 {
+    slot_record_forget(local);
     if (local->slot_keeping->round != NULL) {
         free(local->slot_keeping->round->scene.found);
         free(local->slot_keeping->round->plan.steps);
@@ -635,6 +637,7 @@ static void plan_round(struct local *local, const struct sql_result *result)
     slot_plan_make(&scene, &round->plan);
     note_room(local, round->plan.needed, scene.most);
     replica_slots_take(local, &scene);
+    slot_record_take(local, &scene);
 
     scene.wishes = NULL;
     scene.wish_count = 0;

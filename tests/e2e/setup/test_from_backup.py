@@ -19,11 +19,19 @@ from tls_helpers import finish, succeed
 
 NAMES = ("n1", "n2", "n3")
 PUSH = "pgbackrest --stanza=ha --repo1-path=/srv/backup --pg1-path=$PWD archive-push %p"
+CONNECTOR = ("--create-slot", "--if-not-exists", "--start", "--no-loop", "--endpos=0/1", "-f-",
+             "-h/run/postgresql", "-dpostgres")
 SUBSCRIPTION = "SELECT subenabled, subslotname FROM pg_subscription"
 
 
 def files(folder):
     return {path: path.is_file() and path.read_bytes() for path in folder.rglob("*")}
+
+
+def connect(machine, slot):
+    """Like Debezium, this connector creates its slot if that is missing."""
+    return machine.run(*repositories.AS_POSTGRES, str(POSTGRES_PROGRAMS / "pg_recvlogical"),
+                       *CONNECTOR, f"-S{slot}")[0]
 
 
 class World:
@@ -36,8 +44,14 @@ class World:
         succeed(old, f"pgbatonctl setup old={net.SUBNET}5 --tls --mode quorum --backup /srv/backup")
         await_primary(old)
         wait_for(self.repository.labels, "first backup")
+        succeed(old, "pgbatonctl edit-config --force -p wal_level=logical")
+        wait_for(lambda: sql(old, "SELECT setting = 'logical' OR pending_restart FROM pg_settings"
+                                  " WHERE name = 'wal_level'") == "t", "reload")
+        succeed(old, "pgbatonctl restart old --force")
+        await_primary(old)
         succeed(old, "pgbatonctl edit-config --force -s ttl=7 -s auto_backup.keep=1 -p work_mem=5MB"
-                     " -s slots.feed.type=physical -p shared_buffers=300MB")
+                     " -s slots.feed.type=physical -p shared_buffers=300MB"
+                     " -s slots.orders.database=postgres -s slots.orders.plugin=test_decoding")
         data = old.root / old.settings()["postgresql"]["data_dir"][1:]
         wait_for(lambda: "300MB" in (data / "patroni.dynamic.json").read_text(), "stored copy")
         (data / "conf.d").mkdir()
@@ -54,6 +68,8 @@ class World:
             "ALTER SUBSCRIPTION sub ENABLE", "ALTER SYSTEM SET temp_buffers = '9MB'",
             "ALTER SYSTEM SET archive_mode = on", f"ALTER SYSTEM SET archive_command = '{PUSH}'")
         wait_for(lambda: old.run("pgbatonctl", "backup", "now")[0] == 0, "second backup")
+        assert connect(old, "cdc") == 0
+        wait_for(lambda: "cdc" in sql(old, "TABLE pg_db_role_setting"), "record of the slot")
         self.segment = self.write(old, 2)
         stop = self.repository.backups()[-1]["timestamp"]["stop"]
         wait_for(lambda: time.time() > stop + 1, "time that the backup reaches")
@@ -236,6 +252,22 @@ def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
     assert files(world.repository.path) == before
 
 
+def test_the_consumers_of_a_lost_cluster_get_an_error_and_its_subscriptions_stop(world):
+    machine = world.renew("s1")
+    as_postgres(machine, "cp", "-a", "/srv/backup", f"{HOME}/own")
+    said = succeed(machine, f"pgbatonctl setup s1={net.SUBNET}4 --tls --from-backup {HOME}/own"
+                            " --lost --force")
+    assert {"cdc", "orders", "sub"} <= set(said.split())
+    await_primary(machine)
+    assert connect(machine, "cdc") == connect(machine, "orders") == 1
+    assert sql(machine, ROWS, SUBSCRIPTION).split() == ["1,2,3", "f|"]
+    wait_for(lambda: all(f'"{slot}"' in machine.run("pgbatonctl", "list")[1]
+                         for slot in ("cdc", "orders")), "findings")
+    sql(machine, "SELECT pg_drop_replication_slot('cdc')")
+    assert connect(machine, "cdc") == 0
+    machine.cut_power()
+
+
 def test_a_newer_stanza_of_the_same_database_makes_the_user_choose(world):
     machine = world.renew("n1")
     line = LOST.replace("/srv/backup", f"{HOME}/both")
@@ -335,12 +367,13 @@ def test_a_lost_cluster_comes_back_and_survives_a_failover_and_a_second_loss(wor
 
     primary, *replicas = wait_until_whole(nodes)
     for node in nodes:
-        assert sql(node, ROWS, SUBSCRIPTION).split() == ["1,2,3", "t|sub"]
+        assert sql(node, ROWS, SUBSCRIPTION).split() == ["1,2,3", "f|"]
         assert_parameters(node)
     assert sql(primary, "SELECT user",
                login=f"host={shipped.VIP} user=app password=app dbname=postgres") == "app"
     kept = config(primary)
-    assert (kept["ttl"], kept["auto_backup"]["keep"], list(kept["slots"])) == (7, 1, ["feed"])
+    assert (kept["ttl"], kept["auto_backup"]["keep"], sorted(kept["slots"])) == (
+        7, 1, ["feed", "orders"])
     wait_for(lambda: primary.run("pgbatonctl", "backup", "now", "--full")[0] == 0, "full backup")
     assert set(labels) < set(world.repository.labels())
 
