@@ -17,6 +17,7 @@
 #include "base/file_sys.h"
 #include "base/name.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/slot_block_sys.h"
 
 static enum status slot_path(
     const struct files *files, const char *slot, const char *name, char path[FILES_PATH_SIZE],
@@ -122,14 +123,12 @@ enum status files_note_slot(
     return status;
 }
 
-#define CLAIM_SUFFIX ".claim"
-
 static enum status claim_path(
     const struct files *files, const char *slot, char path[FILES_PATH_SIZE], struct err *err)
 {
     char tail[PG_NAME_SIZE + 32];
 
-    (void)snprintf(tail, sizeof tail, "pg_replslot/%s" CLAIM_SUFFIX, slot);
+    (void)snprintf(tail, sizeof tail, "pg_replslot/%s" SLOT_CLAIM_ENDING, slot);
     return files_path(path, files->data_dir, tail, err);
 }
 
@@ -179,7 +178,8 @@ static enum status put_back(
     char state[FILES_PATH_SIZE];
     enum status status = slot_path(files, slot, "state", state, err);
 
-    (void)snprintf(dir, sizeof dir, "%.*s", (int)(strlen(claim) - strlen(CLAIM_SUFFIX)), claim);
+    (void)snprintf(
+        dir, sizeof dir, "%.*s", (int)(strlen(claim) - strlen(SLOT_CLAIM_ENDING)), claim);
     status = status != STATUS_OK ? status : file_make_dirs(dir, 0700, err);
     status = status != STATUS_OK ? status : copy_state(claim, state, err);
     return status == STATUS_OK ? file_sync_parent(dir, err) : status;
@@ -192,10 +192,11 @@ static enum status settle_claim(
     char slot[PG_NAME_SIZE];
     enum status status = STATUS_OK;
 
-    if (!text_ends_with(name, CLAIM_SUFFIX)) {
+    if (!text_ends_with(name, SLOT_CLAIM_ENDING)) {
         return STATUS_OK;
     }
-    (void)snprintf(slot, sizeof slot, "%.*s", (int)(strlen(name) - strlen(CLAIM_SUFFIX)), name);
+    (void)snprintf(
+        slot, sizeof slot, "%.*s", (int)(strlen(name) - strlen(SLOT_CLAIM_ENDING)), name);
     if (walk->is_stopped) {
         status = put_back(walk->files, slot, path, err);
     }

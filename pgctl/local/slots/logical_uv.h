@@ -26,7 +26,7 @@ struct slot_copy {
     "(pg_catalog.pg_stat_file(" LOGICAL_SLOT_DIR name "'), true)).size IS NOT NULL"
 #define LOGICAL_IS_UNREADY LOGICAL_HAS_NOTE(FILES_UNREADY_NAME)
 /* It is physical, and has replaced a logical slot that was filling the primary's disk. */
-#define SLOT_DROPPED_FILE PRODUCT_NAME ".disk_full"
+#define SLOT_DROPPED_FILE   PRODUCT_NAME ".disk_full"
 #define LOGICAL_WAS_DROPPED LOGICAL_HAS_NOTE(SLOT_DROPPED_FILE)
 /* It is logical and finished, and has its WAL. */
 #define LOGICAL_IS_USABLE                               \

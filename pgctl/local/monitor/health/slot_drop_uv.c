@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "pgctl/datadir/files_slots_sys.h"
+#include "pgctl/datadir/slot_block_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/slots/logical_uv.h"
@@ -18,8 +19,6 @@
 /* A WAL sender whose consumer does not read needs a second signal, and a consumer may reconnect at
  * once. */
 #define TRIES 25
-
-#define BLOCKED_FILE PRODUCT_NAME ".blocked"
 
 #define SQLSTATE_IN_USE    "55006"
 #define SQLSTATE_DUPLICATE "42710"
@@ -49,7 +48,7 @@ static enum status work_mark(struct job *job, struct err *err)
     enum status status = STATUS_OK;
 
     if (args->is_unknown) {
-        status = files_flag_slot(&job->files, args->name, BLOCKED_FILE, err);
+        status = files_flag_slot(&job->files, args->name, SLOT_BLOCKED_FILE, err);
     }
     if (args->is_of_primary && status == STATUS_OK) {
         status = files_flag_slot(&job->files, args->name, SLOT_DROPPED_FILE, err);
