@@ -12,6 +12,7 @@
 #include "cli/rolling.h"
 #include "cli/told_findings.h"
 #include "cli/upgrade/compare_sys.h"
+#include "cli/upgrade/consumers_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/job.h"
 #include "cli/upgrade/reuse_sys.h"
@@ -158,7 +159,7 @@ static int make_new(void *argument)
 }
 
 /* The others may have taken minutes to come. Meanwhile somebody may have ended the command on one
- * of them, switched over, or changed the configuration. */
+ * of them, switched over, changed the configuration, or stopped the consumer of a slot. */
 static int call_roll(void *argument)
 {
     struct job *job = argument;
@@ -166,6 +167,9 @@ static int call_roll(void *argument)
     struct node *config = NULL;
     struct err err;
 
+    if (!job_is_back(job) && upgrade_node_do(&job->node, consumers_check) != CTL_OK) {
+        return CTL_FAILED;
+    }
     meeting_tell_all(&job->meeting, JOB_WAIT);
     if (meet(
             job, JOB_PRESENT_MS,

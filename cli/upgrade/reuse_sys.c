@@ -166,6 +166,10 @@ static enum status part_new(const char *path, const char *name, void *context, s
     if (text_equal(name, "pg_upgrade_output.d")) { /* Logs. */
         return STATUS_OK;
     }
+    /* As in a base backup. The daemon would not know these slots for copies. */
+    if (text_starts_with(below, "pg_replslot/")) {
+        return STATUS_OK;
+    }
     /* Each replica has its own place for the WAL, so that link counts as a directory. */
     if ((text_equal(below, "pg_wal") ? stat(path, &info) : lstat(path, &info)) != 0) {
         return ERR(err, IO, "could not read \"%s\"", path);

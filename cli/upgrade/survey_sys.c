@@ -30,20 +30,12 @@ enum status survey_ask(
         upgrade, false, (struct server_login){.database = "template1"}, sql, query, err);
 }
 
-/* A question whose first row, if there is one, is a finding. The message has its value in it. */
-struct finding {
-    const char *sql;
-    bool is_refusal;
-    const char *before;
-    const char *after;
-};
-
 #define FINDING(...) \
     {                \
         __VA_ARGS__  \
     }
 
-static const struct finding findings[] = {
+static const struct survey_finding findings[] = {
     FINDING(
         "SELECT '' WHERE pg_is_in_recovery()", true,
         "a standby cluster must run the same version as the cluster that it follows: upgrade that "
@@ -56,13 +48,6 @@ static const struct finding findings[] = {
         true,
         "pg_upgrade cannot upgrade a database with a line break in its name: rename or drop \"",
         "\", where each * may stand for a line break"),
-    /* The daemon would make a new slot of that name, and the subscriber would not notice the gap.
-     */
-    FINDING(
-        "SELECT slot_name FROM pg_replication_slots WHERE plugin IS NOT NULL AND NOT temporary",
-        true, "an upgrade loses the logical slot \"",
-        "\", and its subscriber would miss changes: stop writes, let the subscriber catch up, "
-        "remove the slot from `slots` and drop it; recreate it afterwards"),
     FINDING(
         "SELECT string_agg(subname, ', ') FROM pg_subscription WHERE subenabled HAVING count(*) > "
         "0",
@@ -78,8 +63,8 @@ static const struct finding findings[] = {
         ""),
 };
 
-static enum status tell(
-    const struct upgrade *upgrade, const struct finding *finding, struct err *err)
+enum status survey_tell(
+    const struct upgrade *upgrade, const struct survey_finding *finding, struct err *err)
 {
     struct query *query = NULL;
     enum status status = survey_ask(upgrade, finding->sql, &query, err);
@@ -106,7 +91,7 @@ static enum status tell(
 /* The command of auto_backup follows the upgrade by itself. One of the user is a second line. */
 static enum status tell_own_archive(const struct upgrade *upgrade, struct err *err)
 {
-    const struct finding own = {
+    const struct survey_finding own = {
         .sql =
             upgrade->has_auto_backup ? RUNS_PGBACKREST " AND " HAS_TWO_COMMANDS : RUNS_PGBACKREST,
         .before = "After the upgrade pgBackRest archives nothing until you change pg1-path on each "
@@ -114,7 +99,7 @@ static enum status tell_own_archive(const struct upgrade *upgrade, struct err *e
         .after = "",
     };
 
-    return tell(upgrade, &own, err);
+    return survey_tell(upgrade, &own, err);
 }
 
 enum status survey_check(const struct upgrade *upgrade, struct err *err)
@@ -122,7 +107,7 @@ enum status survey_check(const struct upgrade *upgrade, struct err *err)
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < ARRAY_SIZE(findings) && status == STATUS_OK; i++) {
-        status = tell(upgrade, &findings[i], err);
+        status = survey_tell(upgrade, &findings[i], err);
     }
     return status == STATUS_OK ? tell_own_archive(upgrade, err) : status;
 }
@@ -151,6 +136,29 @@ static enum status ask_each(const struct upgrade *upgrade, const char *sql, stru
     return status;
 }
 
+/* A consumer on a replica would create its slot again, and skip changes. */
+static enum status check_replica_slots(const struct upgrade *upgrade, struct err *err)
+{
+    static const struct survey_finding own = {
+        .sql = "SELECT slot_name FROM pg_replication_slots JOIN pg_stat_replication"
+               " ON pid = active_pid WHERE plugin IS NOT NULL AND NOT temporary",
+        .is_refusal = true,
+        .before = "an upgrade loses the logical slot \"",
+        .after = "\" of this replica, and its consumer would miss changes: move the consumer to a "
+                 "slot on the primary, or drop the slot and take a new snapshot afterwards",
+    };
+    struct query *query = NULL;
+    enum status status = survey_ask(
+        upgrade, "SELECT concat(string_agg(DISTINCT plugin, ',')) FROM pg_replication_slots",
+        &query, err);
+
+    if (status == STATUS_OK) {
+        status = accept_libraries(upgrade, "a logical slot", query_value(query, 0, 0), err);
+    }
+    query_close(query);
+    return status == STATUS_OK ? survey_tell(upgrade, &own, err) : status;
+}
+
 enum status survey_check_replica(const struct upgrade *upgrade, struct err *err)
 {
     static const char libraries[] =
@@ -177,7 +185,8 @@ enum status survey_check_replica(const struct upgrade *upgrade, struct err *err)
             query_value(query, 0, 0));
     }
     query_close(query);
-    return ask_each(upgrade, libraries, err);
+    return check_replica_slots(upgrade, err) == STATUS_OK ? ask_each(upgrade, libraries, err)
+                                                          : err->status;
 }
 
 /*

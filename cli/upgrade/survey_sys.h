@@ -19,12 +19,25 @@ MUST_CHECK enum status survey_query(
     const struct upgrade *upgrade, bool is_new, struct server_login login, const char *sql,
     struct query **query, struct err *err);
 
+/* A question whose first row, if there is one, is a finding. The message has its value in it. */
+struct survey_finding {
+    const char *sql;
+    bool is_refusal;
+    const char *before;
+    const char *after;
+};
+
+/* Asks the old server. A refusal is INVALID, and any other finding is printed. */
+MUST_CHECK enum status survey_tell(
+    const struct upgrade *upgrade, const struct survey_finding *finding, struct err *err);
+
 /* Refuses what an upgrade would lose, or would find only after the stop. Prints what people have
  * to do afterwards. */
 MUST_CHECK enum status survey_check(const struct upgrade *upgrade, struct err *err);
 
-/* What pg_upgrade checks only on the primary: the libraries of functions. It also says if there is
- * no room for a copy. The new configuration must be there. */
+/* What pg_upgrade checks only on the primary: the libraries of functions and slots. It also refuses
+ * a slot that a consumer reads on this replica, and says if there is no room for a copy. The new
+ * configuration must be there. */
 MUST_CHECK enum status survey_check_replica(const struct upgrade *upgrade, struct err *err);
 
 /* Makes the databases ready for pg_upgrade, which is no change that users notice. */

@@ -12,6 +12,8 @@
 /* For one of these directories and the name of a file in it. */
 #define UPGRADE_FILE_SIZE (UPGRADE_PATH_SIZE + 512)
 
+struct node;
+
 struct upgrade {
     uint32_t from; /* 15 */
     uint32_t to;   /* 18 */
@@ -34,6 +36,7 @@ struct upgrade {
     char new_clone_wal[UPGRADE_PATH_SIZE];
     bool is_ours; /* An upgrade has made the new directories, so they may be removed. */
     bool has_auto_backup;
+    const struct node *slots; /* `slots` of the configuration, or NULL. */
 };
 
 #endif

@@ -18,10 +18,12 @@
 #include "cli/told_findings.h"
 #include "cli/upgrade/accept_sys.h"
 #include "cli/upgrade/compare_sys.h"
+#include "cli/upgrade/consumers_sys.h"
 #include "cli/upgrade/debian_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/reuse_sys.h"
 #include "cli/upgrade/settings.h"
+#include "cli/upgrade/slots_sys.h"
 #include "cli/upgrade/survey_sys.h"
 #include "conf/backup.h"
 #include "conf/history_file.h"
@@ -443,7 +445,8 @@ int upgrade_node_undo(const struct upgrade_node *node, bool removes)
     return upgrade_node_do(node, removes ? work_undo_all : work_undo);
 }
 
-/* REFUSED only if pg_upgrade has failed. The answer is whether the replicas can keep their tables.
+/* REFUSED only if pg_upgrade has failed, and its logs are needed. The answer is whether the
+ * replicas can keep their tables.
  */
 static enum status work_run(const struct upgrade *upgrade, struct err *err)
 {
@@ -457,7 +460,7 @@ static enum status work_run(const struct upgrade *upgrade, struct err *err)
     }
     reuse = reuse_begin(upgrade, &why);
     if (upgrade_run(upgrade, &facts, err) != STATUS_OK) {
-        return STATUS_REFUSED;
+        return consumers_were_rejected(upgrade, err) ? STATUS_INVALID : STATUS_REFUSED;
     }
     if (reuse != STATUS_OK || reuse_keep(upgrade, &why) != STATUS_OK) {
         (void)printf("The replicas need a full copy: %s\n", why.text);
@@ -473,6 +476,7 @@ int upgrade_node_run(struct upgrade_node *node, bool *can_reuse)
     int status;
 
     compare_init();
+    node->upgrade.slots = tree_child(node->config, "slots");
     status = run_with_logs(node, work_run);
     *can_reuse = answer != 0;
     if (node->has_logs) {
@@ -716,9 +720,12 @@ int upgrade_node_return(struct upgrade_node *node, const struct node *config)
 {
     struct upgrade_settings settings;
 
+    node->upgrade.slots = tree_child(node->config, "slots");
     if (begin_settings(node, DIRS_PATH("%s" SWAP_END, node->settings), true, &settings) != CTL_OK ||
         check_size(upgrade_settings_return(&settings, config)) != CTL_OK ||
-        leave_new_version(node) != CTL_OK || as_owner_of_store(node, work_history) != CTL_OK ||
+        leave_new_version(node) != CTL_OK ||
+        upgrade_node_do(node, upgrade_slots_block_old) != CTL_OK ||
+        as_owner_of_store(node, work_history) != CTL_OK ||
         upgrade_node_do(node, work_forget_members) != CTL_OK ||
         as_owner_of_settings(node, work_empty) != CTL_OK) {
         return CTL_FAILED;

@@ -15,7 +15,9 @@
 #include "cli/kit/installed_sys.h"
 #include "cli/kit/node_sys.h"
 #include "cli/kit/run_sys.h"
+#include "cli/upgrade/consumers_sys.h"
 #include "cli/upgrade/dirs_sys.h"
+#include "cli/upgrade/slots_sys.h"
 #include "cli/upgrade/survey_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/os/programs_sys.h"
@@ -224,15 +226,16 @@ static enum status run_initdb(
     return status;
 }
 
-/* The servers that pg_upgrade starts need these to make the schema. The others could only do harm
- * there, such as an archive_command. */
+/* The servers that pg_upgrade starts need these to make the schema and the slots. The others could
+ * only do harm there, such as an archive_command. */
 static enum status put_parameters(const struct upgrade *upgrade, struct err *err)
 {
     static const char sql[] =
         "SELECT name, setting FROM pg_settings WHERE source <> 'default' AND name IN"
         " ('shared_preload_libraries', 'dynamic_library_path', 'max_locks_per_transaction',"
         " 'max_connections', 'max_prepared_transactions', 'max_worker_processes',"
-        " 'track_commit_timestamp', 'dynamic_shared_memory_type')";
+        " 'track_commit_timestamp', 'dynamic_shared_memory_type', 'wal_level',"
+        " 'max_replication_slots', 'output_plugin_libraries')";
     char lines[OUTPUT_SIZE];
     char moved[OUTPUT_SIZE];
     struct query *query = NULL;
@@ -326,7 +329,8 @@ enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
 {
     struct upgrade_facts facts;
 
-    if (survey_check(upgrade, err) != STATUS_OK || upgrade_ask(upgrade, &facts, err) != STATUS_OK ||
+    if (survey_check(upgrade, err) != STATUS_OK || consumers_check(upgrade, err) != STATUS_OK ||
+        upgrade_ask(upgrade, &facts, err) != STATUS_OK ||
         upgrade_make_new(upgrade, err) != STATUS_OK) {
         return err->status = STATUS_INVALID; /* There are no logs to keep. */
     }
@@ -335,12 +339,9 @@ enum status upgrade_prepare(const struct upgrade *upgrade, struct err *err)
 
 enum status upgrade_stop(const struct upgrade *upgrade, struct err *err)
 {
-    const enum status status =
-        server_stop(upgrade->old_programs, upgrade->old_data, STOP_SECONDS, false, err);
+    const enum status status = consumers_stop_server(upgrade, false, STOP_SECONDS, err);
 
-    return status == STATUS_OK
-               ? server_stop(upgrade->new_programs, upgrade->new_data, STOP_SECONDS, false, err)
-               : status;
+    return status == STATUS_OK ? consumers_stop_server(upgrade, true, STOP_SECONDS, err) : status;
 }
 
 /* The server of this directory, if pg_upgrade has started it, which it does with the option -b. */
@@ -437,6 +438,7 @@ enum status upgrade_run(
     if (status == STATUS_OK && facts->timeline != 0) {
         status = set_timeline(upgrade, facts->timeline, err);
     }
+    status = status != STATUS_OK ? status : upgrade_slots_carry(upgrade, facts->first_user, err);
     return status != STATUS_OK ? status : remove_configuration(upgrade, err);
 }
 

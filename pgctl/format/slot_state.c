@@ -98,6 +98,16 @@ bool slot_state_summarize(const uint8_t *bytes, size_t size, struct slot_summary
     return true;
 }
 
+void slot_state_make_physical(uint8_t *bytes, size_t size, const char *name)
+{
+    uint32_t checksum;
+
+    memset(&bytes[NAME_AT], 0, size - NAME_AT);
+    memcpy(&bytes[NAME_AT], name, strnlen(name, NAME_SIZE - 1));
+    checksum = crc32c(0, &bytes[CHECKED_AT], size - CHECKED_AT);
+    memcpy(&bytes[CHECKSUM_AT], &checksum, sizeof checksum);
+}
+
 bool slot_xid_reaches(uint32_t a, uint32_t b)
 {
     return a - b < UINT32_C(0x80000000);

@@ -50,6 +50,10 @@ struct slot_summary {
 /* Reads the file of any slot. False if the bytes are no such file. */
 bool slot_state_summarize(const uint8_t *bytes, size_t size, struct slot_summary *summary);
 
+/* Turns a file that slot_state_summarize() accepts into that of a physical slot of this name, for
+ * the same version of PostgreSQL. That slot keeps no WAL. */
+void slot_state_make_physical(uint8_t *bytes, size_t size, const char *name);
+
 /* True if transaction `a` is `b` or a later one. Their numbers begin anew after four billion. */
 bool slot_xid_reaches(uint32_t a, uint32_t b);
 

@@ -86,6 +86,22 @@ static void test_the_file_of_any_slot_is_summarized(void **state)
     assert_false(slot_state_summarize(&slot.bytes[1], slot.size - 1, &summary));
 }
 
+static void test_a_logical_slot_becomes_a_physical_one_without_wal(void **state)
+{
+    struct slot_summary summary;
+    struct slot_state slot;
+    uint32_t checksum;
+
+    (void)state;
+    assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
+    slot_state_make_physical(slot.bytes, slot.size, "orders");
+    assert_true(slot_state_summarize(slot.bytes, slot.size, &summary));
+    assert_true(!summary.is_logical && summary.is_persistent && summary.restart_lsn == 0);
+    assert_string_equal((const char *)&slot.bytes[16], "orders");
+    memcpy(&checksum, &slot.bytes[4], sizeof checksum);
+    assert_int_equal(checksum, crc32c(0, &slot.bytes[8], slot.size - 8));
+}
+
 static void test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps(void **state)
 {
     struct slot_summary summary;
@@ -131,6 +147,7 @@ int main(void)
         cmocka_unit_test(test_what_postgresql_would_not_start_with_is_refused),
         cmocka_unit_test(test_the_snapshot_may_be_missing_but_not_cut_off),
         cmocka_unit_test(test_the_file_of_any_slot_is_summarized),
+        cmocka_unit_test(test_a_logical_slot_becomes_a_physical_one_without_wal),
         cmocka_unit_test(test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps),
         cmocka_unit_test(test_transactions_are_compared_across_their_last_number),
     };
