@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/clock_sys.h"
 #include "daemon/daemon_impl_uv.h"
+#include "daemon/events_uv.h"
 #include "daemon/open_ports_uv.h"
 #include "daemon/pgbouncer/auth_uv.h"
 #include "findings/collect/passwords.h"
@@ -53,11 +54,10 @@ static void on_timer(uv_timer_t *timer)
         local_compare_libraries(daemon->local, ha_primary_libraries(engine_ha(daemon->engine)));
         local_allow_sort_record(daemon->local, ha_has_safe_defaults(engine_ha(daemon->engine)));
     }
-    if (daemon->local != NULL && local_may_have_subscribers_ahead(daemon->local)) {
-        uint32_t count;
-        const struct pg_lost_wal *lost = local_lost(daemon->local, &count);
-
-        collect_subscribers(engine_ha(daemon->engine), lost, count, &found.findings);
+    if (daemon->local != NULL && events_store(daemon) != NULL) {
+        collect_subscribers(
+            engine_ha(daemon->engine), events_store(daemon),
+            local_may_have_subscribers_ahead(daemon->local), &found.findings);
     }
     collect_passwords(&daemon->conf.conf, &found.findings);
     tell_names(&daemon->conf.conf.tls, &found);

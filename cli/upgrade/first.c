@@ -40,6 +40,22 @@ static int check_rows(const struct job *job)
     return CTL_OK;
 }
 
+/* The new cluster begins without the events, which keep this warning. */
+static int check_subscribers(const struct job *job)
+{
+    const struct node *primary = member_find(job->node.cluster, job->first);
+    struct finding one;
+
+    return !job_is_back(job) &&
+                   told_unaccepted(job->node.cluster, primary, FINDING_SUBSCRIBERS_MAY_LACK, &one)
+               ? ctl_error(
+                     "the upgrade would remove a warning that nothing has answered: %s. Compare "
+                     "the "
+                     "subscribers' tables, and add %s:%s to accept_findings",
+                     one.text, one.name, one.subject)
+               : CTL_OK;
+}
+
 static int check_members(void *argument)
 {
     struct job *job = argument;
@@ -59,6 +75,9 @@ static int check_members(void *argument)
             has_replica = true;
             has_keeper |= !member_flag(tree_child(member, "tags"), "nofailover");
         }
+    }
+    if (check_subscribers(job) != CTL_OK) {
+        return CTL_FAILED;
     }
     if (!has_replica) {
         return CTL_OK;

@@ -93,10 +93,17 @@ static bool is_announced(const struct event_store *store, const void *change)
     return loss.state != EVENT_LOSS_NONE && !loss.acknowledged;
 }
 
+static bool is_open_question(const struct event_store *store, const void *record)
+{
+    const struct event_change *change = record;
+
+    return is_announced(store, change) || change->subscribers == EVENT_SUBSCRIBERS_IN_DOUBT;
+}
+
 void event_merge_change(struct event_store *store, const struct event_change *change, bool is_own)
 {
     const struct shelf shelf = {
-        store->changes, sizeof *change, &store->change_count, EVENT_CHANGES_MAX, is_announced};
+        store->changes, sizeof *change, &store->change_count, EVENT_CHANGES_MAX, is_open_question};
     struct event_change *known = find(&shelf, &change->head);
 
     if (known == NULL) {
@@ -130,6 +137,10 @@ void event_merge_change(struct event_store *store, const struct event_change *ch
     }
     if (change->told > known->told) {
         known->told = change->told;
+        touch(store, &known->head, is_own);
+    }
+    if (change->subscribers > known->subscribers) {
+        known->subscribers = change->subscribers;
         touch(store, &known->head, is_own);
     }
     if (change->acknowledged && !known->acknowledged) {

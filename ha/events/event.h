@@ -140,6 +140,14 @@ enum event_told {
     EVENT_TOLD_LOSS,
 };
 
+/* Whether logical subscribers may have skipped commits, see ha/findings/subscribers.c. The numbers
+ * are stored, and the higher one stays. */
+enum event_subscribers {
+    EVENT_SUBSCRIBERS_UNASKED,
+    EVENT_SUBSCRIBERS_IN_DOUBT,
+    EVENT_SUBSCRIBERS_ANSWERED,
+};
+
 /* A primary has ended, and the epoch `head.id` serves in its place. */
 struct event_change {
     struct event_head head; /* The time is that of the grant, and the node is 0. */
@@ -155,6 +163,7 @@ struct event_change {
     uint32_t
         restored_timeline; /* ... and other data serve on this timeline; 0: the same ones do. */
     enum event_told told;
+    enum event_subscribers subscribers;
     struct event_outage outage;
     struct event_testimony testimony;
     struct event_choice choice;
@@ -229,7 +238,7 @@ void event_set_cluster(struct event_store *store, uint32_t cluster);
 /*
  * These merge a record into the store. If that changes something, the store is unsaved; and if
  * `is_own`, the record is to be sent. A full store drops its oldest record, but a change that may
- * have lost commits stays for as long as there are others.
+ * have lost commits, also for subscribers, stays for as long as there are others.
  */
 void event_merge_change(struct event_store *store, const struct event_change *change, bool is_own);
 void event_merge_note(struct event_store *store, const struct event_note *note, bool is_own);

@@ -37,6 +37,9 @@ static const struct field change_fields[] = {
     FIELD_BOOL("restore", struct event_change, is_restore),
     FIELD_UINT("restore.timeline", struct event_change, restored_timeline),
     FIELD_ENUM("told", struct event_change, told, FIELD_UP_TO(EVENT_TOLD_LOSS), EVENT_TOLD_LOSS),
+    FIELD_ENUM(
+        "subscribers", struct event_change, subscribers, FIELD_UP_TO(EVENT_SUBSCRIBERS_ANSWERED),
+        EVENT_SUBSCRIBERS_IN_DOUBT),
     FIELD_UINT("outage", struct event_change, outage.rank),
     FIELD_UINT("outage.since", struct event_change, outage.since_wall_ms),
     FIELD_UINT("outage.ms", struct event_change, outage.duration_ms),

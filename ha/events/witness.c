@@ -403,7 +403,8 @@ static void review(struct recorder *recorder, const struct ha *ha, const struct 
         explain_absence(&change, ha);
     }
     if (own->end_lsn == 0 && recorder->ended_epoch == change.from_epoch &&
-        change.choice.proof == EVENT_PROOF_NONE) {
+        (change.choice.proof == EVENT_PROOF_NONE ||
+         change.subscribers == EVENT_SUBSCRIBERS_IN_DOUBT)) {
         own->end_lsn = recorder->ended_lsn;
         sign(own, ha);
     }

@@ -8,12 +8,12 @@
 
 #include "findings/finding.h"
 
+struct event_store;
 struct ha;
 struct ha_clients;
 struct ha_member_view;
 struct ha_status;
 struct ha_view;
-struct pg_lost_wal;
 
 /* --- What only this node can know. It travels in its status. --- */
 
@@ -29,9 +29,10 @@ void collect_clients(const struct ha *ha, struct findings *found);
  * `clients` is zero before. */
 void collect_for_peers(const struct ha *ha, const struct findings *own, struct ha_clients *clients);
 
-/* subscribers.c: for a cluster with logical slots. `lost` are the reports of this node. */
+/* subscribers.c: it also notes in `store` which failovers are in doubt. Only with `has_slots` can a
+ * failover come into doubt. */
 void collect_subscribers(
-    const struct ha *ha, const struct pg_lost_wal *lost, uint32_t count, struct findings *found);
+    const struct ha *ha, struct event_store *store, bool has_slots, struct findings *found);
 
 /* --- What each node sees in the statuses. --- */
 
