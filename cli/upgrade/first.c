@@ -12,6 +12,7 @@
 #include "cli/rolling.h"
 #include "cli/told_findings.h"
 #include "cli/upgrade/compare_sys.h"
+#include "cli/upgrade/consumers_sys.h"
 #include "cli/upgrade/dirs_sys.h"
 #include "cli/upgrade/job.h"
 #include "cli/upgrade/reuse_sys.h"
@@ -39,6 +40,22 @@ static int check_rows(const struct job *job)
     return CTL_OK;
 }
 
+/* The new cluster begins without the events, which keep this warning. */
+static int check_subscribers(const struct job *job)
+{
+    const struct node *primary = member_find(job->node.cluster, job->first);
+    struct finding one;
+
+    return !job_is_back(job) &&
+                   told_unaccepted(job->node.cluster, primary, FINDING_SUBSCRIBERS_MAY_LACK, &one)
+               ? ctl_error(
+                     "the upgrade would remove a warning that nothing has answered: %s. Compare "
+                     "the "
+                     "subscribers' tables, and add %s:%s to accept_findings",
+                     one.text, one.name, one.subject)
+               : CTL_OK;
+}
+
 static int check_members(void *argument)
 {
     struct job *job = argument;
@@ -58,6 +75,9 @@ static int check_members(void *argument)
             has_replica = true;
             has_keeper |= !member_flag(tree_child(member, "tags"), "nofailover");
         }
+    }
+    if (check_subscribers(job) != CTL_OK) {
+        return CTL_FAILED;
     }
     if (!has_replica) {
         return CTL_OK;
@@ -158,7 +178,7 @@ static int make_new(void *argument)
 }
 
 /* The others may have taken minutes to come. Meanwhile somebody may have ended the command on one
- * of them, switched over, or changed the configuration. */
+ * of them, switched over, changed the configuration, or stopped the consumer of a slot. */
 static int call_roll(void *argument)
 {
     struct job *job = argument;
@@ -166,6 +186,9 @@ static int call_roll(void *argument)
     struct node *config = NULL;
     struct err err;
 
+    if (!job_is_back(job) && upgrade_node_do(&job->node, consumers_check) != CTL_OK) {
+        return CTL_FAILED;
+    }
     meeting_tell_all(&job->meeting, JOB_WAIT);
     if (meet(
             job, JOB_PRESENT_MS,

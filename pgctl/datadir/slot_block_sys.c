@@ -5,6 +5,7 @@
 #include "base/file_sys.h"
 #include "base/path.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_slots_sys.h"
 #include "pgctl/slot_care.h"
 
 #define STATE_FILE "state"
