@@ -68,13 +68,15 @@ picture:
 
 ## Long runs
 
+# Without PG, the first half of the time is for the usual PostgreSQL, and the second for the newest.
 # Inject random faults while clients write: make drill HOURS=1 SEED=1 REPLICATION=quorum|sync|async|control NODES=5 ORIGIN=minimal|setup|grown
 drill:
 	@$(call install_packages,backup)
 	@$(MAKE) --no-print-directory all $(DRILL)
 	@old=$$(tests/build-old.sh) && \
 	PGBATON_BUILD=$(abspath $(OUT)) OTHER_BUILD=$${old%/*} HOURS=$(HOURS) SEED=$(SEED) NODES=$(NODES) \
-		REPLICATION=$(REPLICATION) ORIGIN=$(ORIGIN) FAULTS="$(FAULTS)" tests/as-root.sh $(PYTHON) -m pytest -q \
+		REPLICATION=$(REPLICATION) ORIGIN=$(ORIGIN) FAULTS="$(FAULTS)" tests/as-root.sh \
+		tests/jepsen/each-postgres.sh $(PYTHON) -m pytest -q -ra \
 		-p no:cacheprovider tests/jepsen/$(if $(filter control,$(REPLICATION)),control,drill).py
 
 # Check stability under full load and maintenance: make soak MINUTES=30 REPLICATION=async SOAK=load|chores|healthy|life

@@ -1,4 +1,4 @@
-"""A client of a drill: it works as fast as it may, and writes down what became of each request.
+"""A client of a drill: it works at a steady pace, and writes down what became of each request.
 
     client.py LOG WORKLOAD TABLE NUMBER CLIENTS DSN
 
@@ -23,12 +23,13 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e/lab"))
 
 import probe  # noqa: E402
 
-PACE_SECONDS = 0.01
+PACE_SECONDS = 0.02  # So the four clients of the pool begin 200 transactions a second.
 PATIENCE = 5.0  # With synchronous replication a commit waits until a lost standby is given up.
 KEYS = 16
 KEY_SECONDS = 4  # After this time there are new keys, so that no list becomes long.
 ACCOUNTS = 8
 BALANCE = 100
+OPTIONS = " target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=3000"
 
 TABLES = {
     "list-append": "(key bigint PRIMARY KEY, value bigint[] NOT NULL)",
@@ -37,12 +38,16 @@ TABLES = {
     "bank": "(key bigint PRIMARY KEY, value bigint NOT NULL CHECK (value >= 0))",
 }
 
+# Each write leaves its value here too, for the logical consumers.
+OUTBOX = "CREATE TABLE IF NOT EXISTS outbox (run text, value bigint)"
+
 # The level is serializable, so a commit has seen all that was committed before it. The wall clock of
 # a server may be wrong. The files have its boot clock, in steps of 10 ms, and how far it is ahead.
 FACTS = """
 SELECT host(inet_server_addr()), pg_walfile_name(pg_current_wal_insert_lsn()),
        (pg_current_wal_insert_lsn() - '0/0')::bigint, txid_current(),
-       pg_read_file('/proc/uptime', 0, 99), pg_read_file('/proc/self/timens_offsets', 0, 99)"""
+       pg_read_file('/proc/uptime', 0, 99), pg_read_file('/proc/self/timens_offsets', 0, 99),
+       current_setting('synchronous_standby_names') = ''"""
 
 
 class Refused(Exception):
@@ -155,24 +160,28 @@ def perform(cursor, table, f, value):
 
 
 def facts(cursor):
-    """See servers.py."""
+    """See servers.py and bystanders.py."""
     cursor.execute(FACTS)
-    node, file, lsn, xid, uptime, ahead = cursor.fetchone()
+    node, file, lsn, xid, uptime, ahead, alone = cursor.fetchone()
     executed_ns = int((float(uptime.split()[0]) - int(ahead.split()[-2])) * 1e9)
     timeline = int(file[:8], 16)
-    return {"node": node, "timeline": timeline, "lsn": lsn, "xid": xid, "executed": executed_ns}
+    return {"node": node, "timeline": timeline, "lsn": lsn, "xid": xid, "executed": executed_ns,
+            "alone": alone}
 
 
 # --- What became of it. ---
 
 
-def attempt(connection, table, f, value):
+def attempt(connection, table, f, value, unique):
     """(type, value, facts): ok, fail if nothing can have been written, or info."""
     del connection.notices[:]
     try:
         with connection.cursor() as cursor:
             done = perform(cursor, table, f, value)
-            known = {} if f == "read" else facts(cursor)
+            known = {}
+            if f != "read":
+                cursor.execute("INSERT INTO outbox VALUES (%s, %s)", (table, unique))
+                known = facts(cursor)
     except (psycopg2.Error, TimeoutError, Refused) as error:
         return "fail", value, {"error": type(error).__name__}
     try:
@@ -210,15 +219,16 @@ def main():
         os.write(log, f"{edn.text(line)}\n".encode())
 
     for value in itertools.count(number, clients):
+        next_turn = probe.now() + PACE_SECONDS
         f, order = PLANS[workload](rng, value)
         note("invoke", f, order, {})
-        event, done, more = attempt(connection, table, f, order)
+        event, done, more = attempt(connection, table, f, order, value)
         note(event, f, done, more)
         process += clients if event == "info" else 0
         if event != "ok" and not is_usable(connection):
             connection.close()
             connection = connect(dsn)
-        time.sleep(PACE_SECONDS)
+        time.sleep(max(0, next_turn - probe.now()))
 
 
 if __name__ == "__main__":

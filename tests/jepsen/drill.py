@@ -3,8 +3,8 @@
 SEED chooses the workloads, the faults, their victims and how long they last. HOURS says for how
 long, REPLICATION is one of MODES, and NODES is their number, or "sites" (see sites.py). ORIGIN is
 "quickstart", or a cluster of origins.py. TTL replaces the cluster's own `ttl`. With FAULTS, names
-of faults, a run has just these, one after the other. What happens in between depends on the machine
-too, so that a seed does not repeat a run exactly.
+of faults or "create-a-slot", a run has just these, one after the other. What happens in between
+depends on the machine too, so that a seed does not repeat a run exactly.
 
 Each run leaves its history, its page and, if it failed, the logs of the nodes in build/drill.
 """
@@ -24,8 +24,8 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e/lab"))
 
+import calm  # noqa: E402
 import client  # noqa: E402
-import connector  # noqa: E402
 import edn  # noqa: E402
 import faults  # noqa: E402
 import floating  # noqa: E402
@@ -53,7 +53,9 @@ if HAS_DEFAULTS and (ORIGIN not in origins.LABS or HAS_SITES or MODE != "quorum"
     raise ValueError(f"ORIGIN is quickstart, or one of {', '.join(origins.LABS)} without "
                      "REPLICATION and without sites")
 NAMED = faults.NAMED | {fault.name: fault for fault in sites.FAULTS if HAS_SITES}
-CHOSEN = [NAMED[name] for name in os.environ.get("FAULTS", "").split()]
+NEW_SLOT = "create-a-slot"  # A step that is no fault.
+CHOSEN = [name if name == NEW_SLOT else [NAMED[name]]
+          for name in os.environ.get("FAULTS", "").split()]
 
 MODES = {"async": "off", "sync": "on", "quorum": "quorum", "control": "off"}  # synchronous_mode.
 RUN_SECONDS = 60
@@ -75,7 +77,7 @@ KINDS = [
     if fault.name != "leave-nodes-off"
     and not ("synchronous" in fault.name and (MODE == "async" or HAS_DEFAULTS))
 ]
-# Each change of primary begins a file of WAL, so there are many. The connector needs the level.
+# Each change of primary begins a file of WAL, so there are many. The consumers need the level.
 PARAMETERS = {"max_wal_size": "128MB", "min_wal_size": "32MB", "wal_level": "logical"}
 DCS = {"postgresql": {"parameters": PARAMETERS}}
 if not HAS_DEFAULTS:
@@ -90,7 +92,11 @@ if HAS_SITES:  # With the other values nobody takes over from a lost site.
 # A register does not show which writes are lost, so it says nothing if some may be.
 WORKLOADS = ["list-append", "set", "bank", *(["rw-register"] if MODE != "async" else [])]
 MAY_LOSE = 1 << 20  # maximum_lag_on_failover
-OPTIONS = " target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=3000"
+
+# Before PostgreSQL 16 the replicas restart for a slot that is a minute old, once in ten minutes.
+SLOT_AGE_SECONDS = 60
+RESTART_PAUSE_SECONDS = 600
+RESTART_SECONDS = 20  # After this time the drill stops waiting for that, and restarts them itself.
 
 READER = 10**9  # The process that reads everything at the end.
 
@@ -118,7 +124,7 @@ class Client:
     def __init__(self, lab, program, log, where, target, *words):
         self.log = log
         with open(log.with_suffix(".err"), "w") as errors:
-            command = (sys.executable, program.__file__, log, *words, target + OPTIONS)
+            command = (sys.executable, program.__file__, log, *words, target + client.OPTIONS)
             self.process = lab.net.popen(where, [*map(str, command)], stderr=errors)
         self.lab = lab
         lab.probes.append(self)
@@ -132,17 +138,13 @@ class Client:
         self.lab.probes.remove(self)
 
 
-def all_hosts(lab):
-    return dsn(",".join(node.address for node in lab.nodes.values()))
-
-
 def client_places(lab):
-    """Two with all hosts in their string, two through HAProxy, and one on each node for itself.
+    """The pool has two with all hosts in their string, and two that use HAProxy.
 
-    The last ones are there for a primary that serves on although it is cut off.
+    Each node has one more for itself, in case a primary continues to serve although it is cut off.
     """
     proxy = dsn(lab.net.addresses["client"], WRITE_PORT)
-    places = [("client", all_hosts(lab))] * 2 + [("client", proxy)] * 2
+    places = [("client", logical.all_hosts(lab))] * 2 + [("client", proxy)] * 2
     return places + [(name, dsn(node.address)) for name, node in lab.nodes.items()]
 
 
@@ -166,30 +168,6 @@ def readers(lab, table):
                                        dsn(node.address), name))
             for name, node in lab.nodes.items()
         ]
-
-
-@contextlib.contextmanager
-def consumer(lab, notes, workload, table):
-    """It is owed all that is written in the block. The slot stays from run to run.
-
-    The result is a function that waits until the replicas have their copies of the slot again.
-    """
-    log = lab.dir / f"{table}-connector.edn"
-    changed = f"{table}_receipts" if workload == "bank" else table
-    lab.slot.prepare()
-    with Client(lab, connector, log, "client", all_hosts(lab), lab.slot.name, changed) as running:
-        is_copied = lab.slot.wait_for_copies(logical.FIRST_COPY_SECONDS)
-
-        def wait_for_copies():
-            if is_copied and not logical.has_noted(log, "refused", "recreate"):
-                lab.slot.wait_for_copies(logical.COPY_SECONDS)
-
-        notes.add("subscribe", "consumer")
-        yield wait_for_copies
-        logical.drain(lab, log, changed)
-        assert_all_run([running])
-    if logical.has_noted(log, "refused"):
-        lab.slot.renew()
 
 
 def assert_all_run(running):
@@ -284,12 +262,63 @@ def episode(lab, rng, notes, kinds):
         assert after == before, f"{chosen[0].name} (drawn: {victim}) changed the primary"
 
 
+# --- The steps of a run. ---
+
+
+def new_calm(lab):
+    return calm.watched(lab, is_synchronous=MODE != "async")
+
+
+def get_copies(lab):
+    """Until each replica has a ready copy of each slot."""
+    if not lab.consumers.lacking():
+        return
+    if calm.COPIES_NEED_RESTART:
+        lab.consumers.restart_for_copies()
+    else:
+        with new_calm(lab) as quiet:
+            quiet.wait_for_copies(PATIENCE)
+    lab.consumers.note_missing_copies()
+
+
+def create_a_slot(lab, rng):
+    """A new consumer begins, while a dump and a long query run on a replica."""
+    is_patient = calm.COPIES_NEED_RESTART and time.monotonic() >= lab.is_patient_from
+    with new_calm(lab) as quiet:
+        quiet.start_queries(rng)
+        lab.consumers.add(lab.consumers.newcomer)
+        if is_patient:
+            quiet.watch(SLOT_AGE_SECONDS + RESTART_SECONDS)
+        elif not calm.COPIES_NEED_RESTART:
+            quiet.watch(PATIENCE, until=lambda: not lab.consumers.lacking())
+    if is_patient:
+        with new_calm(lab) as quiet:  # The queries have ended, so their replica may restart too.
+            quiet.watch(RESTART_SECONDS, until=lambda: not lab.consumers.lacking())
+        lab.is_patient_from = time.monotonic() + RESTART_PAUSE_SECONDS
+    get_copies(lab)
+
+
+@contextlib.contextmanager
+def some_peace(lab, rng):
+    """It comes before the block. Its dump and its long query meet the faults of the block."""
+    seconds = rng.uniform(0.5, 2.0)
+    if lab.off:
+        time.sleep(seconds)
+        yield
+        return
+    with new_calm(lab) as quiet:
+        quiet.start_queries(random.Random(seconds))
+        quiet.watch(seconds)
+        yield
+
+
 # --- What is left at the end. ---
 
 
 def prepare(lab, notes, workload, table):
     primary = lab.wait_for_primary()
     lab.sql(primary, f"CREATE TABLE {table} {client.TABLES[workload]}")
+    lab.sql(primary, f"{client.OUTBOX}; TRUNCATE outbox")
     if workload == "bank":
         accounts = f"SELECT i, {client.BALANCE} FROM generate_series(0, {client.ACCOUNTS - 1}) i"
         lab.sql(primary, f"INSERT INTO {table} {accounts}")
@@ -316,7 +345,7 @@ def read_all(lab, notes, workload, table, keys):
 
 
 def assert_same_everywhere(lab, table):
-    lab.wait_until_replicated()
+    lab.wait_until_replayed()
     query = f"SELECT count(*), md5(string_agg(t::text, ' ' ORDER BY t::text)) FROM {table} t"
 
     def are_the_same():
@@ -351,17 +380,25 @@ def judge_and_show(path, workload, may_lose):
 
 
 def plan(rng):
-    """Kinds of faults to choose from, one list for each episode."""
+    """Kinds of faults to choose from, one list for each episode, and once NEW_SLOT."""
     if CHOSEN:
-        yield from ([fault] for fault in CHOSEN)
+        yield from CHOSEN
         return
     # In a quarter of the runs nothing may be lost, whatever the mode is.
     harmless = [fault for fault in KINDS if not fault.costs_rows]
     kinds = harmless if rng.random() < 0.25 else KINDS
-    end = time.monotonic() + RUN_SECONDS
-    while time.monotonic() < end:
-        # One at a time, because the forecast is for one site.
-        yield [rng.choice(sites.FAULTS)] if HAS_SITES else kinds
+
+    def episodes(seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            # One at a time, because the forecast is for one site.
+            yield [rng.choice(sites.FAULTS)] if HAS_SITES else kinds
+
+    begun = time.monotonic()
+    yield from episodes(rng.uniform(0, RUN_SECONDS / 2))
+    left = RUN_SECONDS - (time.monotonic() - begun)
+    yield NEW_SLOT
+    yield from episodes(max(left, 1))
 
 
 def run(lab, path, number):
@@ -375,16 +412,22 @@ def run(lab, path, number):
     first_key = client.some_key(rng) - client.KEYS
     prepare(lab, notes, workload, table)
     try:
-        with (consumer(lab, notes, workload, table) as wait_for_copies,
+        with (lab.consumers.reading(table),
               readers(lab, table) as reading,
               clients(lab, workload, table, client_places(lab)) as running):
-            for kinds in plan(rng):
+            for step, kinds in enumerate(plan(rng)):
+                if (lets_copies_return or step == 0 or kinds == NEW_SLOT) and not lab.off:
+                    get_copies(lab)
+                xid = calm.present_xid(lab)
+                if kinds == NEW_SLOT:
+                    create_a_slot(lab, rng)
+                    continue
                 may_lose |= MODE == "async" and any(fault.costs_rows for fault in kinds)
-                if lets_copies_return and not lab.off:
-                    wait_for_copies()
-                time.sleep(rng.uniform(0.5, 2.0))  # Some time of peace, which the page shows.
-                with floating.none_hangs(lab) if lab.is_shipped else contextlib.nullcontext():
+                with (some_peace(lab, rng),
+                      floating.none_hangs(lab) if lab.is_shipped else contextlib.nullcontext()):
                     episode(lab, rng, notes, kinds)
+            if not lab.off:  # The slot of a node that is off keeps its horizon.
+                calm.note_what_holds_vacuum(lab, xid)
             assert_all_run(running + reading)
         keys = range(first_key, client.some_key(rng) + client.KEYS)
         read_all(lab, notes, workload, table, keys)
@@ -405,6 +448,8 @@ def keep_logs(lab, path):
     folder.mkdir(exist_ok=True)
     for node in lab.all_nodes():
         shutil.copy(node.log, folder / f"{node.name}.log")
+    for log in lab.dir.glob("*.log"):
+        shutil.copy(log, folder)
 
 
 def make_disks(node):
@@ -430,7 +475,8 @@ def new_lab():
             node.hardware = Hardware(node, uptime=1000 * number, fast_ppm=fast_ppm)
         lab.begin()
         lab.ttl = lab.state(lab.wait_for_primary())["lease"]["ttl_ms"] / 1000
-        lab.slot = logical.Slot(lab, is_patient=HAS_DEFAULTS)
+        lab.sql(None, calm.REPORTS)
+        lab.consumers = logical.Consumers(lab)
         with lab.haproxy():
             yield lab
 
@@ -471,7 +517,8 @@ def labs():
 
 @pytest.mark.parametrize("number", range(RUNS))
 def test_a_drill_finds_nothing(labs, number):
-    path = OUT / f"{ORIGIN if HAS_DEFAULTS else MODE}-{NODES}-{SEED}-{number:04}.edn"
+    kind = ORIGIN if HAS_DEFAULTS else MODE
+    path = OUT / f"{kind}-{NODES}-pg{calm.MAJOR}-{SEED}-{number:04}.edn"
     lab = labs.whole()
     try:
         run(lab, path, number)

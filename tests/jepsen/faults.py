@@ -16,7 +16,7 @@ import subprocess
 import time
 
 from for_good import leave_a_minority_off
-from hardware import OTHER_BUILD, release_of
+from hardware import OTHER_BUILD
 from lab import ANSWER_LATEST, BUILD, PATIENCE, POSTGRES_PORT, REST_PORT, SLOW_POLL_SECONDS, full
 
 # `costs_rows`: without synchronous replication it may lose the last commits. `hits_one`: if the node
@@ -450,8 +450,6 @@ def replace_a_member(lab, name, rng, undo):
 
 def replace_programs(lab, names, build):
     """As the package does it: only the daemon is replaced. One node after the other."""
-    if release_of(build) != release_of(BUILD):
-        lab.notes.add("unprotected", "consumer")
     for name in names:
         lab.nodes[name].hardware.install(build)
         lab.kill_daemon(name)

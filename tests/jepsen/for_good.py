@@ -26,7 +26,8 @@ class LabWithGaps(Lab):
         self.off = set()
         self.notes = None  # Of the present run.
         self.ttl = None  # In seconds, as the cluster has stored it.
-        self.slot = None  # Of the connector.
+        self.consumers = None  # See logical.py.
+        self.is_patient_from = 0  # When a new slot may next wait for an automatic restart.
 
     def begin(self):
         self.start()
@@ -47,6 +48,13 @@ class LabWithGaps(Lab):
 
     def members(self):
         return {name: member for name, member in super().members().items() if name not in self.off}
+
+    def wait_until_replayed(self):
+        """Unlike wait_until_replicated(), it does not take a logical consumer for a replica."""
+        [(lsn,)] = self.sql(None, "SELECT pg_current_wal_lsn()")
+        query = "SELECT pg_last_wal_replay_lsn() >= %s OR NOT pg_is_in_recovery()"
+        for name in self.nodes:
+            self.wait_for(lambda: self.try_sql(name, query, lsn) == [(True,)], f"{lsn} on {name}")
 
     def all_vote(self):
         return self.voters() == self.nodes.keys() | self.off

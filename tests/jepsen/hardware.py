@@ -6,14 +6,11 @@ booted at another time, so that the boot clock of one node means nothing to the 
 
 import contextlib
 import errno
-import functools
 import itertools
 import os
 import pathlib
-import re
 import shutil
 import struct
-import subprocess
 import threading
 
 from lab import BUILD
@@ -24,13 +21,6 @@ OTHER_BUILD = pathlib.Path(os.environ.get("OTHER_BUILD") or BUILD).absolute()
 LIBRARY = BUILD / "tests/jepsen/hardware.so"
 
 SWING_SECONDS = 0.2
-
-
-@functools.cache
-def release_of(build):
-    """Such as "0.7.0", without the revision."""
-    said = subprocess.check_output([build / "pgbaton", "--version"], text=True)
-    return re.search(r"\d+\.\d+\.\d+", said)[0]
 
 
 class Hardware:

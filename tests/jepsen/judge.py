@@ -10,6 +10,7 @@ import collections
 import sys
 
 import bank
+import bystanders
 import consumers
 import history
 import list_append
@@ -67,6 +68,7 @@ def anomalies(operations, notes, options):
     if options.reports:
         yield from servers.wrong_reports(operations, survivors, notes)
     yield from consumers.check(survivors, notes)
+    yield from bystanders.check(operations, notes)
     yield from MODELS[options.model](survivors, options)
 
 

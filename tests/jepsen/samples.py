@@ -697,8 +697,8 @@ def an_earlier_pause_is_no_excuse():
 # --- Logical consumers. ---
 
 
-def consumer(f, *values):
-    return note(f, 0, process="consumer", value=values)
+def consumer(f, *values, name="job"):
+    return note(f, 0, process="consumer", value=values, on=name)
 
 
 def consumed(*notes):
@@ -712,9 +712,8 @@ def a_consumer_gets_changes_twice_and_one_that_is_lost():
 
 
 @bad("set", "missed-change")
-def a_consumer_recreates_its_slot_and_skips_a_change():
-    return consumed(consumer("receive", 1), consumer("recreate"), consumer("receive", 3),
-                    consumer("caught-up"))
+def a_consumer_skips_a_change():
+    return consumed(consumer("receive", 1, 3), consumer("caught-up"))
 
 
 @bad("set", "missed-change")
@@ -724,7 +723,17 @@ def a_consumer_catches_up_without_the_last_change():
 
 @good("set")
 def a_consumer_fails_at_a_blocked_name():
-    return consumed(consumer("receive", 1), consumer("refused"))
+    return consumed(consumer("receive", 1), note("isolate", 1), consumer("refused"))
+
+
+@bad("set", "slot-lost")
+def a_switchover_blocks_the_name_of_a_slot():
+    return consumed(consumer("receive", 1), note("switch-over", 1), consumer("refused"))
+
+
+@bad("set", "slot-not-copied")
+def a_replica_never_gets_its_copy():
+    return consumed(consumer("no-copy", "n2"), consumer("receive", 1, 2, 3), consumer("caught-up"))
 
 
 @bad("set", "missed-change")
@@ -737,15 +746,11 @@ def a_consumer_waits_without_an_error():
     return consumed(consumer("receive", 1))
 
 
-@good("set")
-def an_older_release_loses_the_slot():
-    return consumed(consumer("receive", 1), consumer("unprotected"), consumer("recreate"),
-                    consumer("receive", 3), consumer("caught-up"))
-
-
 @bad("set", "missed-change")
-def a_consumer_has_skipped_a_change_before_an_older_release_runs():
-    return consumed(consumer("receive", 2), consumer("unprotected"), consumer("caught-up"))
+def only_another_consumer_has_got_a_change():
+    other = [consumer("receive", 1, 2, 3, name="other"), consumer("caught-up", name="other")]
+    return [consumer("subscribe", name="other"),
+            *consumed(*other, consumer("receive", 1, 3), consumer("caught-up"))]
 
 
 @good("set")
@@ -772,6 +777,133 @@ def a_consumer_misses_an_append():
 def a_consumer_misses_a_value_that_is_overwritten():
     return [consumer("subscribe"), *history(t(w("x", 1)), t(v("x", 1), w("x", 2))),
             consumer("receive", 2), consumer("caught-up")]
+
+
+# --- Bystanders. ---
+
+ONLOOKER = (1, "onlooker", 0)
+DUMP = (2, "pg_dump", 60)
+
+
+def bystander(f, **facts):
+    return note(f, 0, process="bystander", **facts)
+
+
+def look(postmaster, *sessions, name="n2", lacks=(), limit=100):
+    return bystander("look", on=name, postmaster=postmaster, value=sessions, lacks=lacks,
+                     **{"max-connections": limit})
+
+
+def forecasts(successor, count):
+    return [bystander("forecast", successor=successor, value="a text")] * count
+
+
+def calm(*lines, major=18, synchronous=True):
+    begin = bystander("calm", primary="n1", major=major, synchronous=synchronous)
+    return [begin, *lines, bystander("calm-ends"), *later(history(read(1)))]
+
+
+def commit(alone=False):
+    return history(add(1, alone=alone, **on("n1", 1, 1)))
+
+
+@good("set")
+def a_calm_disturbs_nobody():
+    return calm(look(7, ONLOOKER), *commit(), look(7, ONLOOKER, DUMP), look(7, ONLOOKER, DUMP))
+
+
+@bad("set", "session-ended")
+def a_session_ends_in_a_calm():
+    return calm(look(7, ONLOOKER, DUMP), *commit(), look(7, ONLOOKER))
+
+
+@good("set")
+def a_fault_ends_the_calm():
+    return calm(look(7, DUMP), note("isolate", 1), *commit(alone=True), look(8))
+
+
+@bad("set", "needless-restart")
+def a_change_of_the_configuration_restarts_a_server():
+    return calm(look(7), note("change-the-configuration", 1), *commit(), look(8))
+
+
+@bad("set", "needless-restart")
+def a_new_slot_restarts_a_replica_of_16():
+    return calm(look(7, lacks=["new"]), *commit(), look(8), major=16)
+
+
+@good("set")
+def a_new_slot_restarts_a_replica_of_15():
+    return calm(look(7, ONLOOKER, lacks=["new"]), *commit(), look(8), major=15)
+
+
+@bad("set", "needless-restart")
+def a_new_slot_restarts_a_replica_of_15_twice():
+    return calm(look(7, lacks=["new"]), look(8, lacks=["new"]), *commit(), look(9), major=15)
+
+
+@bad("set", "needless-restart")
+def a_replica_of_15_restarts_although_it_has_its_copies():
+    return calm(look(7), *commit(), look(8), major=15)
+
+
+@bad("set", "session-ended")
+def a_replica_of_15_restarts_under_a_dump():
+    return calm(look(7, DUMP, lacks=["new"]), *commit(), look(8), major=15)
+
+
+@good("set")
+def a_switchover_restarts_the_primary_and_a_replica_that_lacks_a_copy():
+    return calm(look(5, ONLOOKER, name="n1"), look(7, ONLOOKER, lacks=["idle"]),
+                note("switch-over", 1), *commit(), look(6, name="n1"), look(8))
+
+
+@bad("set", "needless-restart")
+def a_switchover_restarts_a_replica_that_has_its_copies():
+    return calm(look(7), note("switch-over", 1), *commit(), look(8))
+
+
+@good("set")
+def a_replica_restarts_for_the_limit_of_its_new_primary():
+    return calm(look(7, DUMP), note("switch-over", 1), *commit(), look(8, limit=110))
+
+
+@good("set")
+def a_second_switchover_ends_the_calm():
+    return calm(look(7), note("switch-over", 1), note("switch-over", 2), *commit(), look(8))
+
+
+@bad("set", "commits-alone")
+def the_primary_commits_alone_in_a_calm():
+    return calm(*commit(alone=True))
+
+
+@good("set")
+def an_asynchronous_primary_commits_alone():
+    return calm(*commit(alone=True), synchronous=False)
+
+
+@good("set")
+def the_primary_commits_alone_before_a_calm():
+    return [*commit(alone=True), *calm()]
+
+
+@bad("set", "no-successor")
+def no_node_could_take_over_in_a_calm():
+    return calm(*commit(), *forecasts("n2", 1), *forecasts(None, 2), *forecasts("n2", 1))
+
+
+@good("set")
+def single_forecasts_lack_a_successor():
+    return calm(*commit(), *(forecasts(None, 1) + forecasts("n2", 1)) * 10)
+
+
+@bad("set", "vacuum-held-back")
+def a_slot_holds_back_vacuum():
+    return [*history(add(1), read(1)), bystander("vacuum", value=["the slot n2"])]
+
+
+# --- The service. ---
 
 
 @good("set")
