@@ -7,17 +7,17 @@ set -eu
 cd "$(dirname "$0")/../.."
 
 # Debian's pgBackRest refuses a PostgreSQL that is newer than itself.
-drill() (
-    export PG="$1"
+drill() {
+    folder=$1
+    path=$PATH
     shift
-    if ! PYTHONPATH=tests/e2e/lab /usr/bin/python3 -B -c \
+    if ! PG=$folder PYTHONPATH=tests/e2e/lab /usr/bin/python3 -B -c \
         'import quick_start as q, repository as r; exit(not r.knows(int(q.major_version())))'; then
-        newer=$(tests/get-program.sh pgbackrest) || exit
-        PATH=$newer:$PATH
+        path=$(tests/get-program.sh pgbackrest):$PATH || return
     fi
-    echo "with $("$PG/bin/postgres" --version):"
-    "$@"
-)
+    echo "with $("$folder/bin/postgres" --version):"
+    PG=$folder PATH=$path "$@"
+}
 
 if [ -n "${PG:-}" ]; then
     drill "$PG" "$@"
