@@ -10,6 +10,7 @@ With --errors it counts the errors of each way in each event; see `--errors --he
 With --backups it measures backups and restores; see `--backups --help`.
 With --segments it measures a restore from large archives.
 With --scale it measures commands, routes and an idle node on a large cluster; see `--scale --help`.
+With --slots it measures how soon logical slots are copied, and a switchover with them.
 With --tls it measures what TLS for replication costs under pgbench.
 """
 
@@ -44,6 +45,7 @@ import report  # noqa: E402
 import scale  # noqa: E402
 import scenarios  # noqa: E402
 import segments  # noqa: E402
+import slot_copies  # noqa: E402
 import systems  # noqa: E402
 import tls_cost  # noqa: E402
 
@@ -237,6 +239,8 @@ def main():
         return segments.main([word for word in sys.argv[1:] if word != "--segments"])
     if "--scale" in sys.argv:
         return scale.main([word for word in sys.argv[1:] if word != "--scale"])
+    if "--slots" in sys.argv:
+        return slot_copies.main([word for word in sys.argv[1:] if word != "--slots"])
     if "--tls" in sys.argv:
         return tls_cost.main([word for word in sys.argv[1:] if word != "--tls"])
     if "--backups" in sys.argv:
