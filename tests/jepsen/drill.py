@@ -93,10 +93,9 @@ if HAS_SITES:  # With the other values nobody takes over from a lost site.
 WORKLOADS = ["list-append", "set", "bank", *(["rw-register"] if MODE != "async" else [])]
 MAY_LOSE = 1 << 20  # maximum_lag_on_failover
 
-# Before PostgreSQL 16 the replicas restart for a slot that is a minute old, once in ten minutes.
-SLOT_AGE_SECONDS = 60
-RESTART_PAUSE_SECONDS = 600
-RESTART_SECONDS = 20  # After this time the drill stops waiting for that, and restarts them itself.
+# Before PostgreSQL 16 the replicas restart for a slot that is a minute old. By the end of this
+# time, a restart that ignores the dump and the long query has ended them.
+QUERIES_SECONDS = 80
 
 READER = 10**9  # The process that reads everything at the end.
 
@@ -281,20 +280,38 @@ def get_copies(lab):
     lab.consumers.note_missing_copies()
 
 
-def create_a_slot(lab, rng):
-    """A new consumer begins, while a dump and a long query run on a replica."""
-    is_patient = calm.COPIES_NEED_RESTART and time.monotonic() >= lab.is_patient_from
+def allow_automatic_restarts(lab, rng):
+    """A replica restarts for copies once in ten minutes, but again under a new primary.
+
+    False if the switchover was refused, or has left a replica that needs that restart already.
+    """
+    epoch = lab.epoch()
+    episode(lab, rng, lab.notes, [NAMED["switch-over"]])
+    slots = lab.consumers.slots()
+    return lab.epoch() != epoch and all(slots <= logical.loaded(lab, name) for name in lab.nodes)
+
+
+def create_a_slot(lab, rng, is_patient):
+    """A new consumer begins, while a dump and a long query run on a replica.
+
+    With `is_patient` the drill waits for the daemon's own restarts, if the copies need some.
+    """
+    def is_copied():
+        return not lab.consumers.lacking()
+
+    awaits_restarts = calm.COPIES_NEED_RESTART and is_patient and allow_automatic_restarts(lab, rng)
     with new_calm(lab) as quiet:
         quiet.start_queries(rng)
         lab.consumers.add(lab.consumers.newcomer)
-        if is_patient:
-            quiet.watch(SLOT_AGE_SECONDS + RESTART_SECONDS)
+        if awaits_restarts:
+            quiet.watch(QUERIES_SECONDS)
         elif not calm.COPIES_NEED_RESTART:
-            quiet.watch(PATIENCE, until=lambda: not lab.consumers.lacking())
-    if is_patient:
+            quiet.watch(PATIENCE, until=is_copied)
+            lab.consumers.note_missing_copies()
+    if awaits_restarts:
         with new_calm(lab) as quiet:  # The queries have ended, so their replica may restart too.
-            quiet.watch(RESTART_SECONDS, until=lambda: not lab.consumers.lacking())
-        lab.is_patient_from = time.monotonic() + RESTART_PAUSE_SECONDS
+            quiet.watch(PATIENCE, until=is_copied)
+            lab.consumers.note_missing_copies()
     get_copies(lab)
 
 
@@ -420,7 +437,7 @@ def run(lab, path, number):
                     get_copies(lab)
                 xid = calm.present_xid(lab)
                 if kinds == NEW_SLOT:
-                    create_a_slot(lab, rng)
+                    create_a_slot(lab, rng, is_patient=number % 4 == 0)
                     continue
                 may_lose |= MODE == "async" and any(fault.costs_rows for fault in kinds)
                 with (some_peace(lab, rng),

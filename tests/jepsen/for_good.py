@@ -27,7 +27,6 @@ class LabWithGaps(Lab):
         self.notes = None  # Of the present run.
         self.ttl = None  # In seconds, as the cluster has stored it.
         self.consumers = None  # See logical.py.
-        self.is_patient_from = 0  # When a new slot may next wait for an automatic restart.
 
     def begin(self):
         self.start()
