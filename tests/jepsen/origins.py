@@ -8,8 +8,10 @@ import contextlib
 import http.client
 
 from for_good import LabWithGaps
-from lab import PATIENCE, POSTGRES_PROGRAMS, REST_PORT, own_by_postgres
-from quick_start import QuickStartLab, finish
+from lab import PATIENCE, REST_PORT, own_by_postgres
+from quick_start import QuickStartLab, finish, major_version
+
+BIN_DIR = f"/usr/lib/postgresql/{major_version()}/bin"  # Where a machine sees the programs of PG.
 
 
 class LabWithDefaults(LabWithGaps):
@@ -65,7 +67,7 @@ class Setup(LabWithDefaults, QuickStartLab):
     def make_cluster(self):
         first, *others = self.nodes
         command = ["pgbatonctl", "setup", *map(self.place, self.nodes), "--cluster", "demo"]
-        setup = self.invite(first, [*command, "--bin-dir", str(POSTGRES_PROGRAMS)], others)
+        setup = self.invite(first, [*command, "--bin-dir", BIN_DIR], others)
         self.start_for_the_first_time()
         finish(setup)
 
@@ -106,7 +108,7 @@ class Grown(Setup):
         for name in others:
             self.dismiss(name)
         command = ["pgbatonctl", "setup", self.place(first), "--cluster", "demo"]
-        setup = self.node(first).machine.popen(*command, "--bin-dir", str(POSTGRES_PROGRAMS))
+        setup = self.node(first).machine.popen(*command, "--bin-dir", BIN_DIR)
         self.wait_for(lambda: has_settings(self.node(first)), "the settings")
         self.start_for_the_first_time()
         finish(setup)
