@@ -673,7 +673,7 @@ ROW(SLOT_WAITS, SLOTS, WARNING, 0,
     "finish;",
     "see pg_stat_activity and pg_prepared_xacts")
 ROW(SLOT_LOST_IN_FAILOVER, SLOTS, WARNING, 0,
-    "the logical slot \"{*slot}\" did not survive a failover: any subscriber that used it misses "
+    "the logical slot \"{*slot}\" did not survive a failover or restore: any subscriber that used it misses "
     "changes, unless you switch over to a replica that has a ready copy;",
     "see \"A logical slot is lost\" in docs/troubleshooting.md")
 ROW(SLOT_LOST_WAL, SLOTS, WARNING, 0,

@@ -324,8 +324,11 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
         const struct ha_status *status = ha_known_status(ha, nodes[i]);
         const bool is_preferred =
             sites_prefer(ha->dynamic.cross_site, ha_site(ha, primary), status->member.site);
+        /* While a member of a quorum restarts, no other one can prove that it has all commits. */
+        const bool is_spare =
+            never_takes_over(status) || (serves && copies_wants_restart(ha, status));
 
-        if (i < wanted || (any && is_preferred && !never_takes_over(status))) {
+        if (i < wanted || (any && is_preferred && !is_spare)) {
             add_standby(rule, nodes[i], status->member.data_dir_id);
         }
     }

@@ -66,12 +66,6 @@ static inline bool pg_has_promote_trigger_file(uint32_t major)
     return major < 16;
 }
 
-/* 16: a logical slot can be created and read on a standby. */
-static inline bool pg_decodes_on_standby(uint32_t major)
-{
-    return major >= 16;
-}
-
 /* 14: a server says at each connection whether it is a standby, also to a WAL receiver. */
 static inline bool pg_says_that_it_is_standby(uint32_t major)
 {

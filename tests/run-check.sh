@@ -83,7 +83,7 @@ check() {
     step build 600 $(make_gcc build-clusters)
     [ "$code" -eq 0 ] || { echo 'left out: all tests, because the build has failed'; return; }
     behind compute
-    drill_the_defaults >"$logs/defaults.report" & # It waits a minute until its slot is copied.
+    drill_the_defaults >"$logs/defaults.report" &
     pid_defaults=$!
     counted guard-and-store 1800 $(make_gcc io) \
         "IO_SRC=$(echo tests/io/test_guard.c tests/io/test_raft_*.c)"

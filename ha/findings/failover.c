@@ -76,8 +76,7 @@ static void collect_from_primary(
 }
 
 /* The replica itself gives the reason only if this lasts. */
-static void collect_copies(
-    const struct ha *ha, const struct ha_status *status, struct findings *found)
+static void collect_copies(const struct ha_status *status, struct findings *found)
 {
     if (!status->streaming || status->nofailover || findings_have_topic(found, TOPIC_SLOTS)) {
         return;
@@ -85,7 +84,7 @@ static void collect_copies(
     if (status->slots_unready) {
         findings_add(
             found, FINDING_SLOT_COPY_UNREADY,
-            status->slots_wait && !ha->dynamic.pause
+            status->slots_wait
                 ? "wait until the daemon has restarted its PostgreSQL to load the copy"
                 : "wait; if this persists, the reason appears here");
     }
@@ -97,6 +96,6 @@ void collect_failover(
     if (member->leader) {
         collect_from_primary(ha, member, found);
     } else {
-        collect_copies(ha, &member->status, found);
+        collect_copies(&member->status, found);
     }
 }

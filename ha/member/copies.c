@@ -56,7 +56,7 @@ static bool has_caught_up(const struct ha *ha, uint64_t node)
 
 typedef bool replica_test(const struct ha *ha, uint64_t node);
 
-/* True if no commit waits for this replica, and none would be on the primary alone without it. */
+/* True if the synchronous rule is satisfied, and does not list this replica. */
 static bool do_commits_go_on(const struct ha *ha, replica_test *is_fit)
 {
     const struct cluster_sync *rule = cluster_newest_sync(&ha->cluster);
@@ -71,7 +71,10 @@ static bool do_commits_go_on(const struct ha *ha, replica_test *is_fit)
     for (uint32_t i = 0; i < rule->count; i++) {
         const uint64_t node = rule->standbys[i].node;
 
-        count += node != ha->self && node != rule->owner && is_fit(ha, node);
+        if (node == ha->self) {
+            return false;
+        }
+        count += node != rule->owner && is_fit(ha, node);
     }
     return count >= rule->wanted;
 }
@@ -202,11 +205,17 @@ static bool may_go(const struct ha *ha)
            (!some_follows || time_has_lasted(ha->slot_restart.wish_ms, ROLE_MOVE_MS, ha->now_ms));
 }
 
+bool copies_is_due(const struct ha *ha)
+{
+    return ha->facts.slots_wait && !ha->dynamic.pause && !pause_stands(ha) &&
+           !ha->slots.needs_no_copies &&
+           turn_backoff_ms(&ha->slot_restart, PAUSE_FIRST_MS, PAUSE_MOST_MS, ha->now_ms) == 0;
+}
+
 void copies_tick(struct ha *ha)
 {
     const bool streams = pg_is_streaming(&ha->facts);
-    const bool is_paused = ha->dynamic.pause || pause_stands(ha);
-    const bool wants = ha->facts.slots_wait && streams && !is_paused && !ha->slots.needs_no_copies;
+    const bool wants = streams && copies_is_due(ha);
     const bool is_spare = wants && can_be_spared(ha, follows);
 
     time_watch(
@@ -223,8 +232,7 @@ bool copies_begin_restart(struct ha *ha)
     struct turn *turn = &ha->slot_restart;
 
     if (!turn_is_announced(turn, ha->now_ms) || (ha_is_moving(ha) && !is_awaited(ha)) ||
-        turn_backoff_ms(turn, PAUSE_FIRST_MS, PAUSE_MOST_MS, ha->now_ms) > 0 || !may_go(ha) ||
-        is_another_first(ha)) {
+        !may_go(ha) || is_another_first(ha)) {
         return false;
     }
     turn_begin(turn, ha->now_ms);

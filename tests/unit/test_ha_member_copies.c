@@ -102,16 +102,17 @@ static void running_synchronously(uint32_t nodes, enum ha_sync_mode mode)
     assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
-static bool has_streaming_standby(void)
+/* Otherwise commits would wait or be alone, or no node could prove that it has them all. */
+static bool do_all_standbys_stream(void)
 {
     const struct pg_sync *sync = &lab_node(lab, PRIMARY)->pg.sync;
 
     for (uint32_t i = 0; i < sync->count; i++) {
-        if (pg_is_streaming(&lab_node(lab, sync->standbys[i].node)->pg.facts)) {
-            return true;
+        if (!pg_is_streaming(&lab_node(lab, sync->standbys[i].node)->pg.facts)) {
+            return false;
         }
     }
-    return false;
+    return sync->count > 0;
 }
 
 /* Each replica needs 100 s to stream again. */
@@ -137,7 +138,7 @@ static void test_commits_always_have_a_replica_while_both_restart(void **state)
                 pg->gets_no_wal = lab->now_ms < back_ms[id];
             }
             lab_step(lab);
-            assert_true(has_streaming_standby());
+            assert_true(do_all_standbys_stream());
         }
         assert_int_equal(starts(2), before[2] + 1);
         assert_int_equal(starts(3), before[3] + 1);

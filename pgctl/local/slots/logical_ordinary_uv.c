@@ -152,8 +152,11 @@ void logical_mirror_notes(struct local *local, struct logical_slot *slot)
 
 bool logical_is_foreign(const struct logical_slot *slot)
 {
-    return slot->is_found && slot->here.kind == LOGICAL_KIND_LOGICAL && !slot->here.is_tracked &&
-           !slot->here.is_synced && slot->pending_notes == 0;
+    const struct logical_side *here = &slot->here;
+
+    return slot->is_found && !here->is_tracked &&
+           (here->is_blocked ||
+            (here->kind == LOGICAL_KIND_LOGICAL && !here->is_synced && slot->pending_notes == 0));
 }
 
 /* --- The primary decides. --- */

@@ -35,8 +35,7 @@ static const char waits_for_postgres[] =
     "PostgreSQL has not copied it; see its log, or set sync_replication_slots: off";
 
 static const char lacks_feedback[] = "hot_standby_feedback is set to off on this replica";
-static const char name_is_taken[] =
-    "this replica has another logical slot with that name; drop that one";
+static const char name_is_taken[] = "this replica has another slot with that name; drop that one";
 
 static const char lacks_space[] =
     "this replica dropped its copy to keep its disk from filling, and makes a new one after the "
@@ -675,7 +674,7 @@ void logical_next_slot(struct local *local)
         struct logical_slot *slot = logical_current(local);
 
         if (slot->is_found && slot->here.kind == LOGICAL_KIND_PHYSICAL && !slot->here.is_unready &&
-            (!slot->is_ordinary || slot->here.care != SLOT_CARE_NONE)) {
+            !slot->here.is_blocked && (!slot->is_ordinary || slot->here.care != SLOT_CARE_NONE)) {
             write_mark(local, slot, false); /* By this the next daemon finds it. */
         }
         if (local->facts.in_recovery ? tend_copy(local, slot) : tend_own(local, slot)) {

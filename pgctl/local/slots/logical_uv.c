@@ -44,6 +44,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "pgctl/datadir/slot_block_sys.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/wake_uv.h"
@@ -133,7 +134,10 @@ void logical_take_settings(struct local *local)
         slot++;
     }
     for (uint32_t i = 0; i < logical->count && logical_keeps_found(local); i++) {
-        if (logical->slots[i].is_found || logical->slots[i].here.kind == LOGICAL_KIND_LOGICAL) {
+        const enum logical_kind kind = logical->slots[i].here.kind;
+
+        if (logical->slots[i].is_found || kind == LOGICAL_KIND_LOGICAL ||
+            (kind == LOGICAL_KIND_PHYSICAL && local->facts.in_recovery)) {
             slots[count] = logical->slots[i];
             slots[count++].is_found = true;
         }
@@ -282,6 +286,7 @@ enum column {
     COLUMN_CARE,
     COLUMN_LACKS_FLAG,
     COLUMN_DROPPED,
+    COLUMN_BLOCKED,
     COLUMN_STATE, /* Of the server that is followed. */
     COLUMN_SNAPSHOT,
     COLUMN_AHEAD = COLUMN_STATE, /* Of this server. */
@@ -327,6 +332,7 @@ static struct logical_slot *read_side(
     side->is_synced = read_flag(result, row, COLUMN_SYNCED);
     side->is_temporary = read_flag(result, row, COLUMN_TEMPORARY);
     side->is_active = read_flag(result, row, COLUMN_ACTIVE);
+    side->is_blocked = plugin == NULL && read_flag(result, row, COLUMN_BLOCKED);
     side->was_dropped = read_flag(result, row, COLUMN_DROPPED);
     side->may_keep = plugin != NULL ? logical_may_keep(local, name, plugin, database)
                                     : logical_keeps_found(local);
@@ -362,7 +368,7 @@ static void add_question(const struct local *local, bool is_here, struct text *s
         ", " LOGICAL_HAS_NOTE(FILES_FAILOVER_NAME),
         logical_identity(local), syncs ? "synced" : "false",
         syncs ? LOGICAL_HAS_FAILOVER : "false");
-    text_add(sql, ", " LOGICAL_WAS_DROPPED);
+    text_add(sql, ", " LOGICAL_WAS_DROPPED ", " LOGICAL_HAS_NOTE(SLOT_BLOCKED_FILE));
     if (!is_here) {
         text_add(sql, ", CASE WHEN slot_name::pg_catalog.text OPERATOR(pg_catalog.=) ANY (");
         add_names(local->logical, wants_copy, sql);

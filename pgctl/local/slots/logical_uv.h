@@ -68,6 +68,7 @@ struct logical_slot {
         uint64_t confirmed_lsn;
         bool is_lost;      /* PostgreSQL has removed WAL that it needs. */
         bool was_dropped;  /* See LOGICAL_WAS_DROPPED. */
+        bool is_blocked;   /* It stands for a slot that a user had created on that node. */
         bool is_unready;   /* Nobody may use it yet. */
         bool is_synced;    /* PostgreSQL itself keeps it ... */
         bool is_temporary; /* ... and has not finished it. */

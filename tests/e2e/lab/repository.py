@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 
@@ -30,7 +31,7 @@ def version(*command):
 
 
 def own_major():
-    return int(version(POSTGRES_PROGRAMS / "postgres", "--version")[2].split(".")[0])
+    return int(re.match(r"\d+", version(POSTGRES_PROGRAMS / "postgres", "--version")[2])[0])
 
 
 def least_version(major):

@@ -3,6 +3,7 @@
 import psycopg2
 import pytest
 
+from connector_helpers import codes
 from lab import Lab
 
 DCS = {
@@ -33,6 +34,11 @@ def test_a_switchover_ends_the_report_and_the_connector_gets_no_row_twice():
             return (lab.try_sql(new, "SELECT 1 FROM pg_replication_slots WHERE plugin IS NOT NULL")
                     and not (copy / "pgbaton.unready").exists())
 
+        # The only synchronous replica is not restarted automatically.
+        before = lab.node(new).postmaster()
+        lab.wait_for(lambda: not has_copy() and "slot_restart_held" in codes(lab, new), "a word")
+        assert lab.node(new).postmaster() == before
+        lab.ctl("restart", new, "--force")
         lab.wait_for(has_copy, "a copy of the slot")
         lab.wait_until_healthy()
         lab.wait_until_replicated(replayed=True)

@@ -191,7 +191,7 @@ def test_a_fail_back_to_a_site_without_a_copy_keeps_the_slot_that_postgresql_onc
         worker = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'ReplicationSlotsyncMain'"
         lab.wait_for(lambda: lab.try_sql(leader, worker), "a round of PostgreSQL's worker")
         assert kind(lab, leader) == "logical"
-        wait_for_words(lab, "unless the other cluster also has the slot")
+        wait_for_words(lab, "Unless the other cluster also has the slot")
         with at_other_site(lab):
             demote(lab, SITE_B)
         lab.ctl("promote-cluster", "--force")
