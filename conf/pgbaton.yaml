@@ -229,7 +229,7 @@ bootstrap:
       #node: n1
       # The pgbatonctl arguments that undo that command. (reload)
       #back: restore --undo
-    # How long the slot of an absent member is kept. The same limit applies to unused slots that pgbaton does not know, and to the replicas' copies of an unused ordinary logical slot (not a failover slot, and not in slots). (0..31536000; default 30min; reload)
+    # How long the slot of an absent member is kept. The same limit applies to unused slots that pgbaton does not know, and to a replica's copy of a logical slot that the primary has lost. (0..31536000; default 30min; reload)
     #member_slots_ttl: 30min
     # Permanent replication slots, at most 256. They are kept on every node, so that a consumer or subscriber can continue on the next primary. (reload)
     #slots: {archive: {type: physical}}
