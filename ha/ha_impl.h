@@ -672,7 +672,7 @@ bool stall_holds_replay_for_long(const struct ha *ha);
 /* Keeps the rule up to date, on a leader that is also the primary. */
 void sync_tick(struct ha *ha);
 /* What this node says in `slots_wait`: only the other replicas can still hold up its restart. */
-bool copies_is_due(const struct ha *ha);
+bool copies_is_announced(const struct ha *ha);
 /* True if this replica restarts for copies of logical slots as soon as it can be spared. */
 bool copies_wants_restart(const struct ha *ha, const struct ha_status *status);
 /* The rule that a node is to follow if it is granted now. */

@@ -155,7 +155,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     status->replay_held = replay_is_held(facts);
     status->replay_rate = ha->pace.rate;
     status->replay_stood_ms = stall_replay_stood_ms(ha);
-    status->slots_wait = copies_is_due(ha);
+    status->slots_wait = copies_is_announced(ha);
     status->slots_unready = facts->slots_unready;
     status->slots_late = facts->slots_late;
     status->risked_slots = facts->risked_slots;

@@ -205,17 +205,24 @@ static bool may_go(const struct ha *ha)
            (!some_follows || time_has_lasted(ha->slot_restart.wish_ms, ROLE_MOVE_MS, ha->now_ms));
 }
 
-bool copies_is_due(const struct ha *ha)
+static bool is_due(const struct ha *ha)
 {
     return ha->facts.slots_wait && !ha->dynamic.pause && !pause_stands(ha) &&
            !ha->slots.needs_no_copies &&
            turn_backoff_ms(&ha->slot_restart, PAUSE_FIRST_MS, PAUSE_MOST_MS, ha->now_ms) == 0;
 }
 
+/* The server still streams when its stop begins, so the wish stands until it is gone. */
+bool copies_is_announced(const struct ha *ha)
+{
+    return is_due(ha) || (ha->facts.slots_wait && ha->slot_restart.count > 0 &&
+                          time_since(ha->now_ms, ha->slot_restart.last_ms) < ROUTINE_MS);
+}
+
 void copies_tick(struct ha *ha)
 {
     const bool streams = pg_is_streaming(&ha->facts);
-    const bool wants = streams && copies_is_due(ha);
+    const bool wants = streams && is_due(ha);
     const bool is_spare = wants && can_be_spared(ha, follows);
 
     time_watch(

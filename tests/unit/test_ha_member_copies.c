@@ -47,6 +47,13 @@ static void test_replicas_restart_one_after_the_other(void **state)
             lab_node(lab, 2)->pg.upstream == 0, lab_node(lab, 3)->pg.upstream == 0};
 
         assert_false(is_away[0] && is_away[1]);
+        /* A real server still streams when its stop begins, so the wish must stand until its end.
+         */
+        for (uint64_t id = 2; id <= 3 && i > 10; id++) {
+            const struct lab_node *node = lab_node(lab, id);
+
+            assert_true(!node->pg.facts.slots_wait || ha_known_status(node->ha, id)->slots_wait);
+        }
         away += is_away[0] || is_away[1];
         lab_step(lab);
     }
