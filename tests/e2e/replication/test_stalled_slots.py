@@ -70,6 +70,15 @@ def stalled(lab, member, slot, database="postgres"):
         yield
 
 
+@contextlib.contextmanager
+def without_restarts(lab):
+    """A transaction on each replica holds up the restart for a slot that is a minute old."""
+    with contextlib.ExitStack() as stack:
+        for name in lab.replicas():
+            stack.enter_context(contextlib.closing(lab.connect(name))).cursor().execute("BEGIN")
+        yield
+
+
 def write(lab, primary, megabytes):
     lab.sql(primary, "SELECT pg_logical_emit_message(true, 'load', repeat('x', %s))"
                      " FROM generate_series(1, %s)", MB, megabytes)
@@ -130,7 +139,7 @@ def test_stalled_connectors_lose_their_slots_and_no_disk_fills(lab):
         seen.update(findings(lab, primary))
 
     with stalled(lab, primary, "first"), stalled(lab, primary, "second"), \
-            other_files(lab, small) as take:
+            without_restarts(lab), other_files(lab, small) as take:
         take(60 * MB)
         for _ in range(6):
             write(lab, primary, 16)
