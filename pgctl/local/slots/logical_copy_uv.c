@@ -48,14 +48,18 @@ static bool has_passed(const struct logical_slot *slot, const struct logical_see
                : slot->there.confirmed_lsn >= seed->lsn;
 }
 
+bool logical_has_failed(const struct logical_slot *slot)
+{
+    return slot->failed_ms != 0 && time_since(clock_boot_ms(), slot->failed_ms) < LOGICAL_RETRY_MS;
+}
+
 bool logical_copy_from_seed(struct local *local, const struct logical_slot *slot)
 {
     const struct logical_seed *seed = logical_find_seed(local, slot);
 
     if (!logical_uses_seed(local, slot) || seed == NULL || seed->lsn == 0 ||
         !logical_is_alive(&slot->there) || !has_passed(slot, seed) ||
-        local->facts.replayed_lsn < slot->first_lsn ||
-        (slot->failed_ms != 0 && time_since(clock_boot_ms(), slot->failed_ms) < LOGICAL_RETRY_MS)) {
+        local->facts.replayed_lsn < slot->first_lsn || logical_has_failed(slot)) {
         return false;
     }
     claim(local);

@@ -167,10 +167,11 @@ bool logical_uses_seed(const struct local *local, const struct logical_slot *slo
            (!slot->there.has_two_phase || text_equal(slot->there.plugin, "pgoutput"));
 }
 
+/* A seed keeps WAL, so none waits for a slot that cannot be copied, as without its plugin. */
 static bool wants_seed(const struct local *local, const struct logical_slot *slot)
 {
-    return logical_uses_seed(local, slot) && logical_gets_copy(local, slot) &&
-           slot->here.kind != LOGICAL_KIND_LOGICAL &&
+    return logical_uses_seed(local, slot) && !logical_has_failed(slot) &&
+           logical_gets_copy(local, slot) && slot->here.kind != LOGICAL_KIND_LOGICAL &&
            (logical_is_alive(&slot->there) || is_coming(slot));
 }
 

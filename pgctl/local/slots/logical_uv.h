@@ -333,6 +333,7 @@ bool logical_awaits_seeds(const struct local *local, const struct logical_slot *
 /* --- logical_copy_uv.c and logical_flag_uv.c --- */
 
 #define LOGICAL_RETRY_MS 30000 /* After a copy from a seed has failed. */
+bool logical_has_failed(const struct logical_slot *slot);
 
 /* These two return true if they have begun, and then continue the round themselves. */
 bool logical_copy_from_seed(struct local *local, const struct logical_slot *slot);
