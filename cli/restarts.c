@@ -94,7 +94,7 @@ void restarts_tell(
     if (any) {
         text_add(
             out, "The change itself restarts nothing. A replica also applies it when it restarts "
-                 "automatically, as for a new logical slot before PostgreSQL 16 or after a minor "
+                 "automatically, as for a new logical slot before PostgreSQL 16.4 or after a minor "
                  "update.\nAfter the change, run: " CTL_NAME " restart ");
         visible_add(out, member_field(cluster, "scope"));
         text_add(out, " --pending\n");

@@ -236,7 +236,7 @@ static const char *why_not_begun(const struct ha *ha)
 static void describe_slots(const struct ha *ha, char *why, size_t size)
 {
     static const char help[] =
-        "usable copy of a logical slot yet; see `list`, or add the slot to ignore_slots";
+        "usable copy of a logical slot yet; see `list`, and run its consumer or drop it";
     const uint64_t to = ha->cluster.request.to;
 
     if (to == 0) {

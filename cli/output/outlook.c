@@ -148,11 +148,16 @@ void outlook_add_failover(const struct node *cluster, const char *name, struct t
     if (member_field(candidate, "lsn")[0] == '\0') {
         return;
     }
+    if (member_flag(candidate, "lacks_slot_copy")) {
+        text_add(out, "This failover loses each logical slot of which that node has no ready copy");
+        text_add(out, member_field(candidate, "slots_at_risk")[0] != '\0' ? ": " : "");
+        visible_add(out, member_field(candidate, "slots_at_risk"));
+        text_add(out, ".\n");
+    }
     text_add(
-        out,
-        member_leader_hands_over(cluster)
-            ? "Nothing is lost if the primary is still running and hands over. Otherwise a failover"
-            : "A failover");
+        out, member_leader_hands_over(cluster) ? "No commit is lost if the primary is still "
+                                                 "running and hands over. Otherwise a failover"
+                                               : "A failover");
     text_add(out, " to \"");
     visible_add(out, name);
     if (member_flag(forecast, "synchronous") && member_flag(candidate, "eligible")) {

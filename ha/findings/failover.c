@@ -1,6 +1,8 @@
 /*
  * What a failover would lose, or why there would be none.
  */
+#include <string.h>
+
 #include "ha/findings/collect.h"
 #include "ha/ha_impl.h"
 #include "ha/leader/leader.h"
@@ -82,11 +84,21 @@ static void collect_copies(const struct ha_status *status, struct findings *foun
         return;
     }
     if (status->slots_unready) {
-        findings_add(
-            found, FINDING_SLOT_COPY_UNREADY,
-            status->slots_wait
-                ? "wait until the daemon has restarted its PostgreSQL to load the copy"
-                : "wait; if this persists, the reason appears here");
+        const struct pg_slot_names *slots = &status->risked_slots;
+        char data[FINDING_REMEDY_SIZE];
+        struct text advice;
+
+        text_init(&advice, data, sizeof data);
+        text_add(
+            &advice, status->slots_wait
+                         ? "wait until the daemon has restarted its PostgreSQL to load the copy"
+                         : "wait; if this persists, the reason appears here");
+        if (slots->count != 0) {
+            text_addf(
+                &advice, " (slot \"%.*s\"%s)", (int)strcspn(slots->first, ","), slots->first,
+                slots->count > 1 ? " and others" : "");
+        }
+        findings_add(found, FINDING_SLOT_COPY_UNREADY, data);
     }
 }
 

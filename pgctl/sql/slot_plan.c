@@ -102,6 +102,9 @@ static const char *why_drop(const struct slot_scene *scene, const struct slot_fo
         slot->is_blocked || awaits_reader(scene, slot)) {
         return NULL;
     }
+    if (slot->is_let_go && scene->in_recovery && scene->follows) {
+        return "its logical slot on the primary is gone, or is no longer copied by the daemon";
+    }
     if (slot->is_logical) {
         const bool is_users = slot->is_unmarked && !slot->was_ours;
 

@@ -19,6 +19,7 @@ struct slot_found {
     bool is_active;
     bool is_lost; /* PostgreSQL has removed WAL that it needs. */
     bool has_xmin;
+    bool is_let_go;  /* It is a copy, or holds the name of one, and is no longer needed. */
     bool is_spared;  /* It is never dropped here: ignore_slots names it, for example. */
     bool is_blocked; /* It stands for a slot that a user had created on this node; never dropped. */
     /* It is logical, its version can decode on a standby, and nothing marks it as a copy or as the

@@ -26,7 +26,8 @@ static const char waits_for_restart[] =
 static const char waits_for_consumer[] =
     "it is copied when its consumer next advances; to copy it now, run " RESTART;
 static const char waits_for_reader[] =
-    "this replica is missing the old WAL that the slot needs, until its subscriber advances";
+    "this replica is missing the old WAL that the slot needs, until its subscriber advances; run "
+    "that consumer, or drop the slot if it is unused";
 static const char waits_for_upstream[] = "the replica from which this one streams has no copy yet";
 static const char waits_for_feedback[] =
     "the primary is not aware of the copy yet; check hot_standby_feedback";

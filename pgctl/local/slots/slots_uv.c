@@ -544,6 +544,8 @@ static void read_slot(
 
     *slot = (struct slot_found){
         .is_logical = plugin != NULL,
+        .is_let_go = known != NULL && known->is_let_go && known->here.is_tracked &&
+                     slots_find(local, name) == NULL && !slots_is_permanent(local, name),
         .is_active = read_flag(result, row, COLUMN_ACTIVE),
         .is_lost = read_flag(result, row, COLUMN_LOST),
         .has_xmin = read_flag(result, row, COLUMN_HAS_XMIN),

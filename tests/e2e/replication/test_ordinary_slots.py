@@ -143,7 +143,7 @@ def test_without_its_copy_a_slot_with_a_reader_refuses_planned_changes_but_no_fa
         refused = lab.ctl("demote-cluster", "--restore-command", "false", check=False, on=old)
         assert "would miss changes" in refused.stderr
         refused = lab.ctl("switchover", "--candidate", new, "--force", check=False)
-        assert refused.returncode != 0 and "ignore_slots" in refused.stdout + refused.stderr
+        assert refused.returncode != 0 and "logical slot" in refused.stdout + refused.stderr
         lab.kill_node(old)
         lab.wait_for_another_primary(old)
     assert_connector_fails(lab, "held")
