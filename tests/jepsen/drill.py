@@ -284,7 +284,11 @@ def allow_automatic_restarts(lab, rng):
     """A replica restarts for copies once in ten minutes, but again under a new primary.
 
     False if the switchover was refused, or has left a replica that needs that restart already.
+    False too if commits need every replica, so that none may restart.
     """
+    config = lab.rest(lab.wait_for_primary(), "/config")[1]
+    if MODE != "async" and config.get("synchronous_node_count", 1) >= len(lab.nodes) - 1:
+        return False
     epoch = lab.epoch()
     episode(lab, rng, lab.notes, [NAMED["switch-over"]])
     slots = lab.consumers.slots()
