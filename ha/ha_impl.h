@@ -673,8 +673,8 @@ bool stall_holds_replay_for_long(const struct ha *ha);
 void sync_tick(struct ha *ha);
 /* What this node says in `slots_wait`: only the other replicas can still hold up its restart. */
 bool copies_is_announced(const struct ha *ha);
-/* True if this replica restarts for copies of logical slots as soon as it can be spared. */
-bool copies_wants_restart(const struct ha *ha, const struct ha_status *status);
+/* True if this replica knows of a request for another node, so that it does not restart. */
+bool request_holds_back(const struct ha *ha, const struct ha_status *status);
 /* The rule that a node is to follow if it is granted now. */
 void sync_choose_for_grant(const struct ha *ha, uint64_t node, struct cluster_sync *rule);
 /* True if no synchronous commit is lost when this node becomes primary now (rules 10, 21). */

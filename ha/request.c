@@ -287,3 +287,11 @@ void request_tick(struct ha *ha)
     }
     end_request(ha, why_not == CHOOSE_ELIGIBLE ? why_not_begun(ha) : why);
 }
+
+bool request_holds_back(const struct ha *ha, const struct ha_status *status)
+{
+    const struct cluster_request *request = &ha->cluster.request;
+
+    return request_is_due(ha) && !request_allows(ha, request, status->member.id) &&
+           status->applied_index >= request->set_index;
+}

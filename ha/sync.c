@@ -121,6 +121,12 @@ static bool replays_long(const struct ha_status *status)
     return replay_left_ms(status) >= REPLAY_LONG_MS;
 }
 
+/* For its copies of logical slots; see ha/member/copies.c. */
+static bool wants_restart(const struct ha *ha, const struct ha_status *status)
+{
+    return status->slots_wait && !request_holds_back(ha, status);
+}
+
 /* True if commits should rather wait for `a`. Total, so that every leader chooses the same. */
 static bool is_better(const struct ha *ha, uint64_t a, uint64_t b, bool serves)
 {
@@ -150,8 +156,8 @@ static bool is_better(const struct ha *ha, uint64_t a, uint64_t b, bool serves)
         return replays_long(other);
     }
     /* It restarts only when commits do not need it. */
-    if (serves && copies_wants_restart(ha, one) != copies_wants_restart(ha, other)) {
-        return copies_wants_restart(ha, other);
+    if (serves && wants_restart(ha, one) != wants_restart(ha, other)) {
+        return wants_restart(ha, other);
     }
     if (one->sync_priority != other->sync_priority) {
         return one->sync_priority > other->sync_priority;
@@ -325,8 +331,7 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
         const bool is_preferred =
             sites_prefer(ha->dynamic.cross_site, ha_site(ha, primary), status->member.site);
         /* While a member of a quorum restarts, no other one can prove that it has all commits. */
-        const bool is_spare =
-            never_takes_over(status) || (serves && copies_wants_restart(ha, status));
+        const bool is_spare = never_takes_over(status) || (serves && wants_restart(ha, status));
 
         if (i < wanted || (any && is_preferred && !is_spare)) {
             add_standby(rule, nodes[i], status->member.data_dir_id);

@@ -139,20 +139,6 @@ static bool is_awaited(const struct ha *ha)
            request_judge(ha, request, why, sizeof why) != CHOOSE_ELIGIBLE;
 }
 
-/* It knows of a request for another node, so it does not restart while that stands. */
-static bool stands_back(const struct ha *ha, const struct ha_status *other)
-{
-    const struct cluster_request *request = &ha->cluster.request;
-
-    return request_is_due(ha) && !request_allows(ha, request, other->member.id) &&
-           other->applied_index >= request->set_index;
-}
-
-bool copies_wants_restart(const struct ha *ha, const struct ha_status *status)
-{
-    return status->slots_wait && !stands_back(ha, status);
-}
-
 /* Every commit waits for this node. */
 static bool is_needed(const struct ha *ha, uint64_t node)
 {
@@ -180,8 +166,9 @@ static bool is_another_first(const struct ha *ha)
         const struct ha_status *status =
             is_other_replica(ha, member) ? ha_fresh_status(ha, member->id) : NULL;
 
-        if (status != NULL && ((copies_wants_restart(ha, status) && is_before(ha, status)) ||
-                               (is_missed(ha, status) && is_patient))) {
+        if (status != NULL &&
+            ((status->slots_wait && !request_holds_back(ha, status) && is_before(ha, status)) ||
+             (is_missed(ha, status) && is_patient))) {
             return true;
         }
     }
