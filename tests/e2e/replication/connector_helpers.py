@@ -31,27 +31,27 @@ def of_primary(lab):
     return dsn(lab.nodes[lab.wait_for_primary()].address)
 
 
-def pgbench(lab, name, script, *options):
-    """It runs on the present primary, until the block ends or that primary stops."""
-    path = lab.dir / f"{name}.sql"
-    path.write_text(script)
-    command = [str(POSTGRES_PROGRAMS / "pgbench"), "-n", "-T", "600", "-f", str(path), *options,
-               of_primary(lab)]
-    return lab.running("client", command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+def running(lab, *command):
+    """It runs on the present primary, until the block ends."""
+    return lab.running("client", [*map(str, command), of_primary(lab)],
+                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 def load(lab, rate):
-    return pgbench(lab, "load", "INSERT INTO changes DEFAULT VALUES", "-c", "4", "-R", str(rate))
+    script = lab.dir / "load.sql"
+    script.write_text("INSERT INTO changes DEFAULT VALUES")
+    return running(
+        lab, POSTGRES_PROGRAMS / "pgbench", "-n", "-T", 600, "-c", 4, "-R", rate, "-f", script)
 
 
 def jobs(lab):
-    """There is nearly always a slot that is less than three seconds old."""
-    return pgbench(lab, "jobs", """
-        \\set job random(1, 1000000000)
-        SELECT pg_create_logical_replication_slot('job' || :job, 'test_decoding');
-        \\sleep 3 s
-        SELECT pg_drop_replication_slot('job' || :job);
-        """)
+    """Each second a job creates a slot, streams from it for three seconds, and drops it."""
+    return running(lab, "sh", "-c", """
+        for job in $(seq 300); do
+            (timeout 3 "$0" --create-slot --start --no-loop -S job$job -f - -d "$1"
+             for try in 1 2 3; do sleep 0.2; "$0" --drop-slot -S job$job -d "$1" && break; done) &
+            sleep 1
+        done""", POSTGRES_PROGRAMS / "pg_recvlogical")
 
 
 def start_connector(lab, slot):
@@ -114,11 +114,11 @@ def has_copy(lab, name, slot):
             and not (slots / slot / "pgbaton.unready").exists())
 
 
-def wait_for_copies(lab, slot, names=None):
+def wait_for_copies(lab, slot):
     """A slot leaves old WAL behind when it passes a checkpoint."""
     def are_ready():
         lab.sql(None, "SELECT pg_current_xact_id(); CHECKPOINT")
-        return all(has_copy(lab, name, slot) for name in names or lab.replicas())
+        return all(has_copy(lab, name, slot) for name in lab.replicas())
 
     lab.wait_for(are_ready, "the copies")
     lab.wait_until_healthy()

@@ -11,8 +11,8 @@ import threading
 import pytest
 
 from connector_helpers import (
-    assert_connector_fails, codes, connector, insert, jobs, keeps_wal, load, make_slot,
-    postmasters, until_accepted, wait_for_all_changes, wait_for_changes, wait_for_copies,
+    assert_connector_fails, codes, connector, has_copy, insert, jobs, keeps_wal, load, make_slot,
+    postmasters, received, until_accepted, wait_for_all_changes, wait_for_changes, wait_for_copies,
     without_slots)
 from failover_slots_helpers import hand_over, kind, lab_with, wait_for_words
 from lab import PASSWORD, dsn
@@ -22,6 +22,7 @@ DCS = {
     "ttl": 10,
     "postgresql": {"parameters": {"wal_level": "logical", "max_replication_slots": 70}},
 }
+READ_JOBS = "SELECT 1 FROM pg_replication_slots WHERE slot_name ~ '^job' AND active"
 FEEDBACK = "hot_standby_feedback"
 FEED = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}
 
@@ -63,23 +64,34 @@ def test_under_load_a_switchover_keeps_50_slots_while_jobs_create_and_drop_other
     for slot in slots:
         make_slot(lab, slot)
     with connector(lab, "busy"), load(lab, 1000), jobs(lab):
+        lab.wait_for(lambda: len(lab.sql(None, READ_JOBS)) > 1, "jobs")
         switch_over(lab, new, until_accepted)
     assert {kind(lab, new, slot) for slot in slots} == {"logical"}
     with connector(lab, "busy"):
         wait_for_all_changes(lab, "busy")
 
 
-def test_a_dump_by_an_ordinary_role_delays_the_restart_for_a_copy(lab):
+def delay_replay(lab, name, delay):
+    lab.nodes[name].change_settings(
+        {"postgresql": {"recovery_conf": {"recovery_min_apply_delay": delay}}})
+    lab.signal_daemon(name, signal.SIGHUP)
+    lab.wait_for(lambda: lab.sql(name, "SHOW recovery_min_apply_delay") == [(delay,)], "the delay")
+
+
+def test_a_copy_waits_for_a_dump_by_an_ordinary_role_but_not_for_the_end_of_the_load(lab):
+    """The replay of the idle replica is always behind the consumer."""
     busy, idle = lab.replicas()
     lab.sql(None, f"CREATE ROLE dumper LOGIN PASSWORD '{PASSWORD}'")
     lab.wait_until_replicated(replayed=True)
+    delay_replay(lab, idle, "3s")
     before = lab.nodes[busy].postmaster()
     with contextlib.closing(lab.connect(f"{dsn(lab.nodes[busy].address)} user=dumper")) as dump:
         dump.cursor().execute("BEGIN; SELECT pg_sleep(2)")
-        lab.patch_config({"slots": {"feed": FEED}})
-        lab.wait_for(lambda: kind(lab, None, "feed"), "the slot")
         with load(lab, 100), connector(lab, "feed"):
-            wait_for_copies(lab, "feed", [idle])
+            lab.wait_for(lambda: len(received(lab, "feed")) > 200, "a consumer that is ahead")
+            lab.patch_config({"slots": {"feed": FEED}})
+            lab.wait_for(lambda: has_copy(lab, idle, "feed"), "a copy under load")
+            delay_replay(lab, idle, "0")
             lab.wait_for(lambda: "slot_restart_waits" in codes(lab, busy), "the finding")
             assert lab.nodes[busy].postmaster() == before
             dump.cursor().execute("COMMIT")
