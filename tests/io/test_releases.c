@@ -648,7 +648,9 @@ static void check_slots(const struct stored *stored)
     {
         assert_true(slot_file_exists(stored, slot, SLOT_CARE_FILE, path));
         test_ok(file_read(path, word, sizeof word, NULL, &err), &err);
-        assert_string_equal(slot_care_word(slot_care_read(word)), json_string_value(said));
+        assert_string_equal(word, json_string_value(said));
+        assert_int_equal(
+            slot_care_read(word), text_equal(slot, "young") ? SLOT_CARE_NEW : SLOT_CARE_COPIED);
         assert_int_equal(
             slot_file_exists(stored, slot, FILES_UNREADY_NAME, path),
             !is_primary && text_equal(slot, "young"));
