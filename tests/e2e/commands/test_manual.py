@@ -170,7 +170,8 @@ def test_a_node_has_the_metrics_of_the_reference(cluster):
     replica = cluster.whole()[1]
     assert wait_for(metrics, "metrics of the backups") == {
         (name, kind) for name, kind, _ in generate.metrics()
-        if not name.startswith("pgbaton_repository_")}  # test_offsite.py has a second one.
+        # test_offsite.py has a second repository, and test_stalled_slots.py logical slots.
+        if not name.startswith(("pgbaton_repository_", "pgbaton_slot_"))}
 
 
 def test_the_daemon_takes_each_sample_of_settings(cluster):
