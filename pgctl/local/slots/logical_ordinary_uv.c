@@ -140,6 +140,11 @@ void logical_mirror_notes(struct local *local, struct logical_slot *slot)
         !(slot->is_found ? there->is_tracked : there->kind == LOGICAL_KIND_LOGICAL)) {
         return;
     }
+    /* A physical slot may have no word. Without its notes, a copy would pass for a user's slot. */
+    if (here->kind == LOGICAL_KIND_LOGICAL && there->kind != LOGICAL_KIND_LOGICAL &&
+        (word[0] == '\0' || here->has_failover)) {
+        return;
+    }
     if (there->has_failover) {
         word = "";
     } else if (!slot->is_found) {
