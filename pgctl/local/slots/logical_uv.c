@@ -124,7 +124,7 @@ void logical_take_settings(struct local *local)
             known->is_found = known->is_ordinary = known->is_let_go = false;
             known->orphan_ms = 0;
             *slot = *known;
-            known->here.kind = LOGICAL_KIND_NONE;
+            known->name[0] = '\0'; /* It is taken. */
         } else {
             slot->listed_ms = clock_boot_ms();
         }
@@ -134,11 +134,12 @@ void logical_take_settings(struct local *local)
         slot++;
     }
     for (uint32_t i = 0; i < logical->count && logical_keeps_found(local); i++) {
-        const enum logical_kind kind = logical->slots[i].here.kind;
+        const struct logical_slot *old = &logical->slots[i];
 
-        if (logical->slots[i].is_found || kind == LOGICAL_KIND_LOGICAL ||
-            (kind == LOGICAL_KIND_PHYSICAL && local->facts.in_recovery)) {
-            slots[count] = logical->slots[i];
+        /* A standby may have made a physical slot since its last look. */
+        if (old->name[0] != '\0' &&
+            (old->is_found || old->here.kind == LOGICAL_KIND_LOGICAL || local->facts.in_recovery)) {
+            slots[count] = *old;
             slots[count++].is_found = true;
         }
     }
