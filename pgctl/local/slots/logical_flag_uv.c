@@ -4,7 +4,7 @@
  * A standby refuses to create a slot with this flag, so a note beside the copy stands for it. The
  * first round of the new primary sets the flag, and only then removes the note. That takes a
  * replication command, which waits while the slot is in use. So a consumer that was quicker is
- * disconnected.
+ * disconnected. The command follows at once, so that it gets the slot before the consumer is back.
  */
 #include "base/log.h"
 #include "base/text.h"
@@ -65,7 +65,7 @@ bool logical_set_failover(struct local *local, const struct logical_slot *slot)
 
     sql_print(
         statement, sizeof statement,
-        "SELECT pg_catalog.pg_terminate_backend(active_pid, 2000)"
+        "SELECT pg_catalog.pg_terminate_backend(active_pid)"
         " FROM pg_catalog.pg_get_replication_slots()"
         " WHERE slot_name::pg_catalog.text OPERATOR(pg_catalog.=) '%s' AND NOT failover",
         slot->name);

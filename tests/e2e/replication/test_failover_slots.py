@@ -89,7 +89,8 @@ def test_the_slot_survives_a_switchover_without_sync_replication_slots(lab, read
         wait_for_copies(lab)
     reader.assert_has_each_row_once()
     lab.assert_nothing_lost(probe)
-    assert lab.sql(None, "SELECT slot_name FROM pg_replication_slots WHERE failover") == [(SLOT,)]
+    flagged = "SELECT slot_name FROM pg_replication_slots WHERE failover"
+    lab.wait_for(lambda: lab.sql(None, flagged) == [(SLOT,)], "the flag, which a standby refuses")
     assert f'slot "{SLOT}" dropped' not in lab.nodes[old].log.read_text()
 
 
