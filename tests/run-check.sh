@@ -96,7 +96,7 @@ check() {
     cat <<END
 left out, and part of "make check-all":
     the end-to-end tests, the other io tests, four more faults of the drill, and a soak
-    the sanitizers, PostgreSQL 13 and 18, arm64 for some revisions, and the upgrade from the last release
+    the sanitizers, PostgreSQL 13 and 19, arm64 for some revisions, and the upgrade from the last release
     the seeds $((first_seeds + 1)) to 1000, the inputs of the fuzzers, and the site of the manual
     the linters and Clang's warnings on the files that have not changed, and the tests of the linters
 END
@@ -104,12 +104,22 @@ END
 
 # --- make check-rest ---
 
+newest_programs() {
+    if pgbackrest=$(tests/get-program.sh pgbackrest 2>"$logs/get-pgbackrest.log"); then
+        pytest_step e2e-newest 900 env "PG=$1" "PATH=$pgbackrest:$PATH" \
+            "$python" -m pytest -q -ra tests/e2e/platforms/newest.py
+    else
+        skip e2e-newest "$(tail -n 1 "$logs/get-pgbackrest.log")"
+    fi
+}
+
 versions() {
-    for major in 13 18; do # The oldest version, and the newest one that conda-forge has.
+    for major in 13 19; do # The oldest version, and the newest.
         postgres=$(tests/get-postgres.sh $major 2>"$logs/get-postgres.log")
         if [ -n "$postgres" ]; then
             pytest_step "e2e-$major" 900 env "PG=$postgres" \
                 "$python" -m pytest -q -ra tests/e2e/platforms/versions.py
+            [ $major -eq 13 ] || newest_programs "$postgres"
             counted "pgfiles-$major" 1800 $(make_gcc readers) "PG=$postgres"
         else
             skip "e2e-$major" "$(cat "$logs/get-postgres.log")"

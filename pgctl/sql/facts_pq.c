@@ -360,8 +360,13 @@ static bool startup_waits(const struct reader *reader, const char *event)
 
 static bool startup_waits_for_query(const struct reader *reader)
 {
+    /* Version 19 has renamed BufferPin to BufferCleanup. */
     static const char *const events[] = {
-        "relation", "virtualxid", "BufferPin", "RecoveryConflictSnapshot",
+        "relation",
+        "virtualxid",
+        "BufferPin",
+        "BufferCleanup",
+        "RecoveryConflictSnapshot",
         "RecoveryConflictTablespace"};
     bool waits = false;
 

@@ -699,6 +699,25 @@ static void test_what_is_replayed_counts_when_less_is_received(void **state)
     assert_true(facts.conninfo_set);
 }
 
+static void test_replay_that_waits_for_a_cursor_is_seen_in_each_version(void **state)
+{
+    static const char *const waits[] = {"BufferPin", "BufferCleanup", "DataFileRead"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(waits); i++) {
+        const char *cells[COLUMNS];
+        const struct sql_result result = result_of(cells, 1);
+        struct facts_pq memory = {0};
+        struct pg_facts facts = {0};
+        struct err err;
+
+        memcpy(cells, standby_row, sizeof cells);
+        cells[6] = waits[i];
+        test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
+        assert_int_equal(facts.replay_conflicts, i < 2);
+    }
+}
+
 static void test_wal_that_is_not_on_disk_is_seen(void **state)
 {
     static const struct {
@@ -937,6 +956,7 @@ int main(void)
         cmocka_unit_test(test_what_alter_system_sets_in_vain_needs_no_restart),
         cmocka_unit_test(test_settings_that_harm_only_a_later_standby_are_told),
         cmocka_unit_test(test_what_is_replayed_counts_when_less_is_received),
+        cmocka_unit_test(test_replay_that_waits_for_a_cursor_is_seen_in_each_version),
         cmocka_unit_test(test_wal_that_is_not_on_disk_is_seen),
         cmocka_unit_test(test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record),
         cmocka_unit_test(test_a_cell_that_makes_no_sense_changes_nothing),
