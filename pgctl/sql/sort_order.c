@@ -9,11 +9,17 @@
 
 /* --- The record: words of the form COLLATION:VERSION:BUILT:WRITTEN. --- */
 
+/* It begins the word of a nondeterministic collation, so that 0.8.0 skips that word. Whichever of
+ * the two orders it had, a node of 0.8.0 with another minor version would differ from it. */
+#define TIES_MARK "n"
+
 static bool read_entry(const char *word, struct sort_entry *entry)
 {
     uint32_t *const fields[] = {&entry->collation, &entry->version, &entry->built, &entry->written};
     const char *at = word;
 
+    entry->has_ties = text_starts_with(word, TIES_MARK);
+    at += entry->has_ties ? strlen(TIES_MARK) : 0;
     for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
         const size_t digits = strspn(at, "0123456789");
         const uint64_t value = strtoull(at, NULL, 10);
@@ -42,8 +48,9 @@ bool sort_record_find(const char *record, uint32_t collation, struct sort_entry 
 void sort_record_add(const struct sort_entry *entry, struct text *record)
 {
     text_addf(
-        record, "%s%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32, record->length == 0 ? "" : " ",
-        entry->collation, entry->version, entry->built, entry->written);
+        record, "%s%s%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32, record->length == 0 ? "" : " ",
+        entry->has_ties ? TIES_MARK : "", entry->collation, entry->version, entry->built,
+        entry->written);
 }
 
 /* --- Verdicts. --- */
@@ -53,40 +60,61 @@ static uint32_t latest_order(const struct sort_entry *entry)
     return entry->written != 0 ? entry->written : entry->built;
 }
 
-enum sort_verdict sort_judge(const struct sort_entry *entry, const struct sort_probe *probe)
+/* Both orders of this node count as one, so a change from one to the other was no difference. */
+static struct sort_entry unify(const struct sort_entry *entry, const struct sort_probe *probe)
 {
-    if (entry == NULL || probe->order == 0) {
+    struct sort_entry same = *entry;
+
+    if (probe->loose_order != 0) {
+        same.built = entry->built == probe->loose_order ? probe->order : entry->built;
+        same.written = entry->written == probe->loose_order ? probe->order : entry->written;
+    }
+    if (same.written == same.built && entry->written != entry->built) {
+        same.written = 0;
+    }
+    return same;
+}
+
+enum sort_verdict sort_judge(const struct sort_entry *stored, const struct sort_probe *probe)
+{
+    struct sort_entry entry;
+
+    if (stored == NULL || probe->order == 0) {
         return SORT_UNKNOWN;
     }
+    entry = unify(stored, probe);
     /* REFRESH has run, and the primary has not renewed the record yet. One that keeps no record
      * never does, and then only the version tells in which order it has rebuilt the indexes. */
-    if (entry->version != probe->version) {
-        return probe->order == latest_order(entry) || (entry->written == 0 && probe->is_current)
+    if (entry.version != probe->version) {
+        return probe->order == latest_order(&entry) || (entry.written == 0 && probe->is_current)
                    ? SORT_SAME
                    : SORT_DIFFERS;
     }
-    if (probe->order != latest_order(entry)) {
+    if (probe->order != latest_order(&entry)) {
         return SORT_DIFFERS;
     }
-    if (probe->order != entry->built) {
+    if (probe->order != entry.built) {
         return SORT_OUTDATED;
     }
-    return entry->written != 0 ? SORT_MIXED : SORT_SAME;
+    return entry.written != 0 ? SORT_MIXED : SORT_SAME;
 }
 
-struct sort_entry sort_renew(const struct sort_entry *entry, const struct sort_probe *probe)
+struct sort_entry sort_renew(const struct sort_entry *stored, const struct sort_probe *probe)
 {
-    struct sort_entry next = {probe->collation, probe->version, probe->order, 0};
+    struct sort_entry next = {
+        probe->collation, probe->version, probe->order, 0, probe->loose_order != 0};
+    struct sort_entry entry;
 
     ASSERT(probe->order != 0);
-    if (entry == NULL || !probe->is_used) {
+    if (stored == NULL || !probe->is_used) {
         return next;
     }
-    if (entry->version == probe->version) {
-        next.built = entry->built;
-        next.written = entry->written != 0 || probe->order != entry->built ? probe->order : 0;
+    entry = unify(stored, probe);
+    if (entry.version == probe->version) {
+        next.built = entry.built;
+        next.written = entry.written != 0 || probe->order != entry.built ? probe->order : 0;
     } else if (!probe->is_current) { /* REFRESH has run on the primary before this one. */
-        next.built = latest_order(entry);
+        next.built = latest_order(&entry);
         next.written = probe->order != next.built ? probe->order : 0;
     }
     return next;
@@ -175,15 +203,23 @@ static const char probes[] =
     " generate_series(low, high, step) AS code, unnest(ARRAY['_', 'a_b']) AS shape";
 /* clang-format on */
 
-void sort_query_order(const char *collation, struct text *out)
+#define ORDER_HASH HASH("string_agg(probe, ' ')")
+
+/* From 16 on, some minor versions ignore the second key in string_agg(... ORDER BY a, b). */
+void sort_query_order(uint32_t oid, const char *collation, struct text *out)
 {
+    text_addf(out, "WITH probes (probe) AS MATERIALIZED (%s)", probes);
     text_addf(
         out,
-        "SELECT " HASH(
-            "string_agg(probe, ' ' ORDER BY probe COLLATE %s, probe COLLATE \"C\")") " FROM (%s) "
-                                                                                     "AS probes "
-                                                                                     "(probe)",
-        collation, probes);
+        " SELECT (SELECT " ORDER_HASH " FROM (SELECT probe FROM probes"
+        " ORDER BY probe COLLATE %s, probe COLLATE \"C\") AS sorted),",
+        collation);
+    text_addf(
+        out,
+        " CASE WHEN (SELECT NOT collisdeterministic FROM pg_collation WHERE oid = '%" PRIu32 "')"
+        " THEN (SELECT " ORDER_HASH
+        " FROM (SELECT probe FROM probes ORDER BY probe COLLATE %s) AS sorted) ELSE 0 END",
+        oid, collation);
 }
 
 void sort_statement_store(uint32_t database, const char *record, struct text *out)

@@ -21,7 +21,7 @@
 #define SORT_COLLATIONS_MAX    64  /* Of one database. Those with higher OIDs are not compared. */
 #define SORT_DEFAULT_COLLATION 100 /* The OID that stands for the database's own collation. */
 #define SORT_QUERY_SIZE        4096
-#define SORT_RECORD_SIZE       (SORT_COLLATIONS_MAX * 44 + 1)
+#define SORT_RECORD_SIZE       (SORT_COLLATIONS_MAX * 45 + 1)
 
 /* One collation of a database, as this node finds it. */
 struct sort_probe {
@@ -30,6 +30,9 @@ struct sort_probe {
     bool is_current;    /* The catalog names no other version than this node has. */
     bool is_used;       /* An index or the key of a range partition depends on it. */
     uint32_t order;     /* 0: not known. */
+    /* The order if equal strings stay as the sort leaves them; 0: the collation is deterministic.
+     * 0.8.0 has recorded this one if its PostgreSQL ignored the second key of an aggregate. */
+    uint32_t loose_order;
 };
 
 /* What the record says about one collation. */
@@ -38,6 +41,7 @@ struct sort_entry {
     uint32_t version; /* As in struct sort_probe, when the entry was made. */
     uint32_t built;   /* The order of the primary at that time. */
     uint32_t written; /* The order of the latest primary, if any has differed since; else 0. */
+    bool has_ties;    /* The collation is nondeterministic. */
 };
 
 enum sort_verdict {
@@ -52,11 +56,11 @@ enum sort_verdict {
 bool sort_record_find(const char *record, uint32_t collation, struct sort_entry *entry);
 void sort_record_add(const struct sort_entry *entry, struct text *record);
 
-/* `entry` is NULL if the record has none. The verdict does not depend on `is_used`. */
-enum sort_verdict sort_judge(const struct sort_entry *entry, const struct sort_probe *probe);
+/* `stored` is NULL if the record has none. The verdict does not depend on `is_used`. */
+enum sort_verdict sort_judge(const struct sort_entry *stored, const struct sort_probe *probe);
 
 /* The entry that a primary with this probe stores. `probe->order` must be known. */
-struct sort_entry sort_renew(const struct sort_entry *entry, const struct sort_probe *probe);
+struct sort_entry sort_renew(const struct sort_entry *stored, const struct sort_probe *probe);
 
 /*
  * Works in any database. It returns a row for each database that can be visited: its OID, its name,
@@ -69,8 +73,8 @@ void sort_query_databases(uint32_t server_major, struct text *out);
  * four fields of struct sort_probe, its quoted name, and the database's record or NULL. */
 void sort_query_collations(uint32_t server_major, struct text *out);
 
-/* Returns the order of the collation with this quoted name. */
-void sort_query_order(const char *collation, struct text *out);
+/* Returns the last two fields of struct sort_probe for the collation with this quoted name. */
+void sort_query_order(uint32_t oid, const char *collation, struct text *out);
 
 /* Adds the statement that stores a record, or removes it if `record` is empty. */
 void sort_statement_store(uint32_t database, const char *record, struct text *out);

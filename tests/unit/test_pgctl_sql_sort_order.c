@@ -6,13 +6,14 @@
 enum {
     OLD = 11,
     NEW = 13,
-    THIRD = 15
+    THIRD = 15,
+    LOOSE = 100 /* An order plus this one is the loose order of the same library. */
 };
 
 /* A node with this order, while the catalog has this version. */
 static struct sort_probe node(uint32_t order, uint32_t version, bool is_current)
 {
-    return (struct sort_probe){SORT_DEFAULT_COLLATION, version, is_current, true, order};
+    return (struct sort_probe){SORT_DEFAULT_COLLATION, version, is_current, true, order, 0};
 }
 
 static enum sort_verdict judge(const struct sort_entry *entry, struct sort_probe probe)
@@ -23,6 +24,11 @@ static enum sort_verdict judge(const struct sort_entry *entry, struct sort_probe
 static struct sort_entry renew(const struct sort_entry *entry, struct sort_probe probe)
 {
     return sort_renew(entry, &probe);
+}
+
+static void assert_same(const struct sort_entry *one, const struct sort_entry *other)
+{
+    assert_memory_equal(one, other, offsetof(struct sort_entry, has_ties) + sizeof one->has_ties);
 }
 
 static void test_nothing_is_concluded_without_a_record_or_an_order(void **state)
@@ -41,7 +47,7 @@ static void test_another_version_with_the_same_order_changes_nothing(void **stat
 
     (void)state;
     assert_int_equal(judge(&entry, node(OLD, 1, false)), SORT_SAME);
-    assert_memory_equal(&entry, &next, sizeof entry);
+    assert_same(&entry, &next);
 }
 
 static void test_the_nodes_are_upgraded_in_turn(void **state)
@@ -107,10 +113,45 @@ static void test_a_collation_without_an_index_follows_the_primary(void **state)
     assert_int_equal(judge(&entry, node(NEW, 1, false)), SORT_SAME);
 }
 
+static void test_the_two_orders_of_a_nondeterministic_collation_count_as_one(void **state)
+{
+    static const struct {
+        uint32_t built;
+        uint32_t written;
+        enum sort_verdict verdict;
+        const char *renewed;
+    } cases[] = {
+        {OLD,         0,           SORT_SAME,     "n100:1:11:0"  },
+        {OLD + LOOSE, 0,           SORT_SAME,     "n100:1:11:0"  },
+        {OLD + LOOSE, OLD,         SORT_SAME,     "n100:1:11:0"  },
+        {OLD,         OLD + LOOSE, SORT_SAME,     "n100:1:11:0"  },
+        {NEW,         0,           SORT_DIFFERS,  "n100:1:13:11" },
+        {NEW + LOOSE, 0,           SORT_DIFFERS,  "n100:1:113:11"},
+        {NEW + LOOSE, OLD + LOOSE, SORT_OUTDATED, "n100:1:113:11"},
+        {OLD + LOOSE, NEW,         SORT_DIFFERS,  "n100:1:11:11" },
+        {OLD + LOOSE, OLD + LOOSE, SORT_MIXED,    "n100:1:11:11" },
+    };
+    struct sort_probe probe = node(OLD, 1, true);
+
+    (void)state;
+    probe.loose_order = OLD + LOOSE;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct sort_entry entry = {100, 1, cases[i].built, cases[i].written, false};
+        const struct sort_entry next = renew(&entry, probe);
+        char record[64];
+        struct text text;
+
+        assert_int_equal(judge(&entry, probe), cases[i].verdict);
+        text_init(&text, record, sizeof record);
+        sort_record_add(&next, &text);
+        assert_string_equal(record, cases[i].renewed);
+    }
+}
+
 static void test_a_record_is_read_as_it_was_written(void **state)
 {
-    static const struct sort_entry longest = {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX};
-    static const struct sort_entry first = {100, 0, OLD, 0};
+    static const struct sort_entry longest = {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX, true};
+    static const struct sort_entry first = {100, 0, OLD, 0, false};
     char record[SORT_RECORD_SIZE];
     struct sort_entry read;
     struct text text;
@@ -124,7 +165,7 @@ static void test_a_record_is_read_as_it_was_written(void **state)
     }
     assert_false(text_overflowed(&text));
     assert_true(sort_record_find(record, UINT32_MAX, &read));
-    assert_memory_equal(&read, &longest, sizeof read);
+    assert_same(&read, &longest);
     assert_false(sort_record_find(record, 10, &read));
 }
 
@@ -151,6 +192,7 @@ int main(void)
         cmocka_unit_test(test_a_refresh_counts_only_for_the_order_of_the_primary_that_ran_it),
         cmocka_unit_test(test_a_refresh_by_a_primary_that_keeps_no_record_is_believed),
         cmocka_unit_test(test_a_collation_without_an_index_follows_the_primary),
+        cmocka_unit_test(test_the_two_orders_of_a_nondeterministic_collation_count_as_one),
         cmocka_unit_test(test_a_record_is_read_as_it_was_written),
         cmocka_unit_test(test_words_that_cannot_be_read_are_skipped),
     };

@@ -136,6 +136,52 @@ def test_the_nodes_get_a_library_with_another_order_in_turn(new):
         assert found_by_index(lab, old) == ROWS
 
 
+def order_of_0_8_0(lab, keys):
+    """Its probe, with these sort keys. Some minor versions of PostgreSQL ignore the second one."""
+    source = (pathlib.Path(__file__).parents[3] / "pgctl/sql/sort_order.c").read_text()
+    source = re.sub(r"/\*.*?\*/", "", source, flags=re.S)
+    probes = "".join(re.findall(r'"(.*?)"', re.search(r"probes\[\] =(.*?);\n", source, re.S)[1]))
+    return lab.sql(None, "SELECT (hashtext(string_agg(probe, ' ')) & 2147483647)::int8 * 2 + 1"
+                   f" FROM (SELECT * FROM ({probes}) AS p (probe) ORDER BY {keys}) AS s")[0][0]
+
+
+def test_another_minor_version_is_no_other_order_of_a_nondeterministic_collation():
+    with cluster() as lab:
+        primary = lab.wait_for_primary()
+        lab.sql(primary, "CREATE COLLATION ci (provider = icu, locale = '@colStrength=secondary',"
+                " deterministic = false); CREATE TABLE names (name text COLLATE ci PRIMARY KEY)")
+        lab.sql(primary, "SELECT pg_reload_conf()")
+        [(recorded,)] = lab.wait_for(lambda: lab.sql(primary, RECORDS), "the record")
+        setting, collation = re.fullmatch(r"(.*)=\D*(\d+:\d+):\d+:0", recorded).groups()
+        loose = order_of_0_8_0(lab, "probe COLLATE ci")
+        sound = order_of_0_8_0(lab, 'probe COLLATE ci, probe COLLATE "C"')
+        assert loose != sound
+
+        def store(built, written=0):
+            lab.sql(primary, f"ALTER DATABASE template0 SET {setting} = %s",
+                    f"{collation}:{built}:{written}")
+
+        def assert_no_difference():
+            lab.wait_for(lambda: findings(lab, primary) or lab.sql(primary, RECORDS)
+                         == [(f"{setting}=n{collation}:{sound}:0",)], "a verdict")
+            assert not findings(lab, primary)
+
+        # Replicas judge the record as it is, because a paused cluster does not renew it.
+        lab.ctl("pause", "--wait")
+        store(1)
+        wanted = {primary: CODES[1]} | dict.fromkeys(lab.replicas(), CODES[0])
+        wait_for_findings(lab, primary, wanted)
+        other = sound if recorded.endswith(f":{loose}:0") else loose
+        store(other)
+        wait_for_findings(lab, primary, {})
+        for name in lab.replicas():
+            wait_for_reads(lab, name, 200)
+        lab.ctl("resume", "--wait")
+        assert_no_difference()
+        store(loose, sound)  # A primary with the other minor version has served.
+        assert_no_difference()
+
+
 @pytest.mark.long
 def test_a_stop_and_a_failover_prefer_the_same_order_and_are_never_refused(new):
     with cluster() as lab:

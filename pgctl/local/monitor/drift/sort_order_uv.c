@@ -370,7 +370,7 @@ static void probe_next(struct local *local)
         return;
     }
     text_init(&text, query, sizeof query);
-    sort_query_order(visit->names[visit->probed], &text);
+    sort_query_order(visit->probes[visit->probed].collation, visit->names[visit->probed], &text);
     ask(local, &text, on_order);
 }
 
@@ -381,6 +381,7 @@ static void on_order(void *owner, const struct sql_result *result)
 
     if (result->failure == SQL_FAILURE_NONE) {
         visit->probes[visit->probed].order = number_at(result, 0, 0);
+        visit->probes[visit->probed].loose_order = number_at(result, 0, 1);
     } else if (result->failure == SQL_FAILURE_STATEMENT) {
         note_failure(local, result->text);
     } else {
