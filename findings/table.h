@@ -968,8 +968,8 @@ ROW(HBA_DIFFERS, PEERS, WARNING, 0,
     "compare pg_hba_file_rules on both nodes, and put the rules in postgresql.pg_hba with "
     CTL("edit-config"))
 ROW(PARAMETER_DIFFERS, PEERS, NOTE, 0,
-    "ALTER SYSTEM set {*parameter} here, but not to the same value on {other}, so a failover can "
-    "change it",
+    "ALTER SYSTEM set {*parameter} here, but not to the same value on {other}, so the two nodes "
+    "can behave differently",
     CTL("edit-config --take {member}:{parameter}") " applies it to the whole cluster; ALTER "
     "SYSTEM RESET on this node reverts it")
 ROW(MORE_PARAMETERS_DIFFER, PEERS, NOTE, 0,

@@ -677,6 +677,7 @@ struct pg_action {
     uint64_t passed_lsn;
     struct pg_unmade_slots unmade_slots; /* PROMOTE: as the last primary has told them. */
     bool leaves_site; /* PROMOTE: until now the cluster has followed another one. */
+    bool inherits;    /* PROMOTE: it takes over the values of format/inheritance.h. */
     enum pg_stop stop;
     bool hurries;   /* CUT: from now on nothing delays replay. PREPARE_STOP: only before_stop. */
     bool observed;  /* START_STANDBY: see pg_facts. */

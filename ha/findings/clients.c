@@ -177,6 +177,7 @@ void collect_for_peers(const struct ha *ha, const struct findings *own, struct h
     text_copy_cut(clients->vip_here, sizeof clients->vip_here, found->vip_here);
     tell_access(ha, clients);
     clients->access_source = found->access_source;
+    clients->records_parameters = true;
     text_copy_cut(clients->altered, sizeof clients->altered, found->altered);
     text_copy_cut(clients->own_parameters, sizeof clients->own_parameters, found->own_parameters);
     clients->installed_version = ha->facts.installed_version;

@@ -45,6 +45,15 @@ static struct pg_unmade_slots find_unmade_slots(const struct ha *ha)
                : (struct pg_unmade_slots){.names_crc = 0};
 }
 
+/* A primary of 0.8.0 leaves the record of pgctl/format/inheritance.h as it has found it. */
+static bool has_stale_parameters(const struct ha *ha)
+{
+    const struct cluster_grant *served = cluster_last_served(&ha->cluster);
+    const struct ha_status *status = served == NULL ? NULL : ha_known_status(ha, served->node);
+
+    return status != NULL && !status->clients.records_parameters;
+}
+
 void action_start(struct ha *ha, struct pg_action action, const char *why)
 {
     ASSERT(ha->update->action == NULL && action.kind != PG_ACTION_NONE);
@@ -56,6 +65,7 @@ void action_start(struct ha *ha, struct pg_action action, const char *why)
     }
     if (action.kind == PG_ACTION_PROMOTE) {
         action.unmade_slots = find_unmade_slots(ha);
+        action.inherits = !has_stale_parameters(ha);
     }
     action.id = ++ha->actions.last_id;
     ha->action = action;

@@ -144,6 +144,7 @@ struct ha_clients {
     uint32_t access_source; /* These three are as in struct pg_clients. */
     char altered[PG_ALTERED_SIZE];
     char own_parameters[PG_OWN_PARAMETERS_SIZE];
+    bool records_parameters;    /* As a primary it keeps the record of ALTER SYSTEM's values. */
     uint32_t installed_version; /* As in struct pg_facts. */
     uint32_t update_turn;       /* enum ha_update_turn */
     /* A bit for each place in the member table. */

@@ -235,6 +235,7 @@
     X(LATER, UINT, "access.count", clients.access_count)                                  \
     X(LATER, UINT, "access.source", clients.access_source)                                \
     X(LATER, TEXT, "altered", clients.altered)                                            \
+    X(LATER, BOOL, "altered.recorded", clients.records_parameters)                        \
     X(LATER, TEXT, "own_parameters", clients.own_parameters)                              \
     X(LATER, UINT, "update.version", clients.installed_version)                           \
     X(AT_ONCE, UINT, "update.turn", clients.update_turn)                                  \

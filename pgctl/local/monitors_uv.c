@@ -14,6 +14,7 @@
 #include "pgctl/local/monitor/drift/alter_system_uv.h"
 #include "pgctl/local/monitor/drift/edits_uv.h"
 #include "pgctl/local/monitor/drift/extensions_uv.h"
+#include "pgctl/local/monitor/drift/inheritance_uv.h"
 #include "pgctl/local/monitor/drift/locales_uv.h"
 #include "pgctl/local/monitor/drift/members_uv.h"
 #include "pgctl/local/monitor/drift/minor_update_uv.h"
@@ -107,6 +108,7 @@ static const struct monitor table[] = {
     {.run = clients_watch, .forget = clients_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = by_hand_watch, .forget = by_hand_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = BY_HAND_EVERY_MS},
+    {.run = inheritance_watch, .forget = inheritance_forget, .waits = BUSY | LOCKED},
     {.run = installed_watch, .forget = installed_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = INSTALLED_EVERY_MS},
     {.run = locales_watch, .forget = locales_forget, .waits = IN_HASTE | BUSY | LOCKED,

@@ -475,6 +475,28 @@ static void test_a_new_primary_knows_how_far_subscribers_may_have_read(void **st
     assert_true(wait_for_action(CANDIDATE, PG_ACTION_PROMOTE).passed_lsn >= told_lsn);
 }
 
+static void test_a_successor_inherits_parameters(void **state)
+{
+    (void)state;
+    lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
+    assert_true(wait_for_action(CANDIDATE, PG_ACTION_PROMOTE).inherits);
+}
+
+static void test_nothing_is_inherited_from_a_primary_that_keeps_no_record(void **state)
+{
+    struct lab_node *candidate = lab_node(lab, CANDIDATE);
+
+    (void)state;
+    lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
+    while (candidate->pg.action.kind != PG_ACTION_PROMOTE) {
+        for (size_t i = 0; i < ARRAY_SIZE(candidate->ha->peers); i++) {
+            candidate->ha->peers[i].status.clients.records_parameters = false;
+        }
+        lab_step(lab);
+    }
+    assert_false(candidate->pg.action.inherits);
+}
+
 static void test_a_primary_serves_with_every_kill_budget(void **state)
 {
     static const struct {
@@ -582,6 +604,8 @@ int main(void)
         TEST(test_a_stop_that_never_ends_ends_with_the_lease),
         TEST(test_the_request_stays_while_the_primary_stops),
         TEST(test_a_new_primary_knows_how_far_subscribers_may_have_read),
+        TEST(test_a_successor_inherits_parameters),
+        TEST(test_nothing_is_inherited_from_a_primary_that_keeps_no_record),
         TEST(test_a_primary_serves_with_every_kill_budget),
         TEST(test_a_grantee_that_leaves_does_not_start_again_what_it_has_stopped),
         TEST(test_a_grantee_is_not_promoted_if_a_voter_says_that_its_epoch_has_served),

@@ -403,7 +403,7 @@ static void some_message(struct ha_message *message)
  */
 #define COMMAND_PADDING 34
 #define CLUSTER_PADDING 1022
-#define MESSAGE_PADDING 198
+#define MESSAGE_PADDING 205
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {

@@ -27,6 +27,7 @@
 #include "pgctl/datadir/files_tail_sys.h"
 #include "pgctl/datadir/files_timeline_sys.h"
 #include "pgctl/format/history.h"
+#include "pgctl/local/action/inherit_uv.h"
 #include "pgctl/local/archive/command_uv.h"
 #include "pgctl/local/archive/runner_uv.h"
 #include "pgctl/local/core/job_uv.h"
@@ -416,6 +417,15 @@ static void wake_replay(const struct local *local)
     (void)proc_signal(startup, SIGCONT);
 }
 
+static void finish_promotion(struct local *local)
+{
+    if (local->was_mute) {
+        logical_settle(local, action_write_marker);
+    } else {
+        action_write_marker(local);
+    }
+}
+
 static void on_recovery(struct local *local, const struct sql_result *result)
 {
     if (lacks_locks(local, result)) {
@@ -433,11 +443,7 @@ static void on_recovery(struct local *local, const struct sql_result *result)
         log_info(
             "promoted after %llu ms",
             (unsigned long long)time_since(clock_boot_ms(), local->step_ms));
-        if (local->was_mute) {
-            logical_settle(local, action_write_marker);
-        } else {
-            action_write_marker(local);
-        }
+        inherit_after_recovery(local, finish_promotion);
         return;
     }
     wake_replay(local);
@@ -591,7 +597,7 @@ static void after_pre_promote(struct local *local, const struct run_result *resu
             "pre_promote refused the promotion: %s", why);
         return;
     }
-    arm(local);
+    inherit_in_recovery(local, arm);
 }
 
 static void run_pre_promote(struct local *local)
@@ -599,7 +605,7 @@ static void run_pre_promote(struct local *local)
     struct run_spec spec;
 
     if (local->pg.pre_promote == NULL || local->pg.pre_promote[0] == '\0') {
-        arm(local);
+        inherit_in_recovery(local, arm);
         return;
     }
     local_script_spec(local, &spec);

@@ -33,6 +33,7 @@
 #include "pgctl/local/core/state_uv.h"
 #include "pgctl/local/core/step_uv.h"
 #include "pgctl/local/core/wake_uv.h"
+#include "pgctl/local/monitor/drift/inheritance_uv.h"
 #include "pgctl/local/monitor/health/held_uv.h"
 #include "pgctl/local/monitor/health/libraries_uv.h"
 #include "pgctl/local/monitor/replication/checkpoint_uv.h"
@@ -550,9 +551,14 @@ static void after_checkpoint(struct local *local)
     }
 }
 
-static void begin_checkpoint(struct local *local)
+static void first_checkpoint(struct local *local)
 {
     make_checkpoint(local, after_checkpoint);
+}
+
+static void begin_checkpoint(struct local *local)
+{
+    inheritance_record_now(local, first_checkpoint);
 }
 
 /*

@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "findings/alter_system.h"
 #include "pgctl/datadir/hba_edits_sys.h"
+#include "pgctl/format/inheritance.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/core/wake_uv.h"
@@ -57,7 +58,7 @@ enum column {
  * only wal_keep_size is not on the command line. */
 static bool is_left_out(const char *name)
 {
-    return pgparams_is_daemons(name) ||
+    return pgparams_is_daemons(name) || text_starts_with(name, INHERITANCE_MARK) ||
            (pgparams_is_shared(name) && !text_equal(name, "wal_keep_size")) ||
            text_equal(name, "default_transaction_read_only");
 }

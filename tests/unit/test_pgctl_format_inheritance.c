@@ -1,0 +1,220 @@
+/* What ALTER SYSTEM has set passes from one primary to the next. */
+#include "pgctl/format/inheritance.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "pgctl/format/settings.h"
+#include "tests/lib/test.h"
+
+#define SIZE  ((size_t)4 * INHERITANCE_VALUE_SIZE)
+#define TOKYO "timezone = 'Asia/Tokyo'\n"
+#define ROME  "timezone = 'Europe/Rome'\n"
+
+static char record[SIZE];
+
+static int forget(void **state)
+{
+    (void)state;
+    record[0] = '\0';
+    return 0;
+}
+
+/* A second look of the same primary must find nothing to write. */
+static void serve(const char *file)
+{
+    for (int look = 0; look < 2; look++) {
+        char next[SIZE];
+        struct text text;
+
+        text_init(&text, next, sizeof next);
+        inheritance_renew(file, record, &text);
+        assert_false(text_overflowed(&text));
+        assert_true(look == 0 || text_equal(next, record));
+        assert_null(strpbrk(next, "'\\\"\n"));
+        text_copy_cut(record, sizeof record, next);
+    }
+}
+
+static uint32_t rewrite(char file[SIZE], const char *from, uint32_t skipped)
+{
+    char next[SIZE];
+    struct text text;
+    uint32_t changed;
+
+    text_init(&text, next, sizeof next);
+    changed = inheritance_apply(file, from, skipped, &text);
+    assert_false(text_overflowed(&text));
+    text_copy_cut(file, SIZE, next);
+    return changed;
+}
+
+static void promote(char file[SIZE])
+{
+    (void)rewrite(file, record, 0);
+    assert_int_equal(rewrite(file, record, 0), 0);
+    serve(file);
+}
+
+static void demote(char file[SIZE])
+{
+    (void)rewrite(file, "", 0);
+}
+
+static void assert_value(const char *file, const char *name, const char *expected)
+{
+    char value[INHERITANCE_VALUE_SIZE];
+    struct text text;
+
+    text_init(&text, value, sizeof value);
+    assert_true(settings_get(file, name, &text));
+    assert_string_equal(value, expected);
+}
+
+static void test_only_parameters_that_change_results_pass(void **state)
+{
+    (void)state;
+    serve("default_transaction_read_only = on\nshared_preload_libraries = 'x'\nwork_mem = 1GB\n"
+          "session_preload_libraries = 'x'\nsynchronous_commit = off\nlog_timezone = 'UTC'\n");
+    assert_string_equal(record, "");
+    serve("timezone = 'UTC'\nTimeZone 'Asia/Tokyo' # The last line counts.\nsearch_path = ''\n");
+    assert_string_equal(record, "search_path= timezone=Asia/Tokyo");
+}
+
+static void test_any_text_arrives_as_it_was(void **state)
+{
+    char file[SIZE] = "work_mem = '1MB'";
+
+    (void)state;
+    serve("search_path = '\"$user\", \"it''s #1=\\\\ 100%41\\n\xe4!\"'\n");
+    promote(file);
+    assert_value(file, "search_path", "\"$user\", \"it's #1=\\ 100%41\n\xe4!\"");
+    demote(file);
+    assert_string_equal(file, "work_mem = '1MB'\n");
+}
+
+static void test_a_value_that_has_ended_leaves_the_node_that_first_had_it(void **state)
+{
+    char first[SIZE] = TOKYO;
+    char second[SIZE] = "";
+
+    (void)state;
+    serve(first);
+    promote(second);
+    serve(ROME);
+    serve("");
+    promote(first);
+    assert_string_equal(first, "");
+    demote(first);
+    assert_string_equal(first, "");
+}
+
+static void test_a_replaced_value_of_a_former_primary_does_not_return(void **state)
+{
+    char first[SIZE] = TOKYO;
+
+    (void)state;
+    serve(first);
+    serve(ROME);
+    promote(first);
+    assert_value(first, "timezone", "Europe/Rome");
+    demote(first);
+    assert_string_equal(first, "");
+}
+
+static void test_an_own_value_stays_unless_the_primary_has_one_and_then_returns(void **state)
+{
+    char file[SIZE] = ROME;
+
+    (void)state;
+    serve(TOKYO);
+    assert_int_not_equal(rewrite(file, record, 0), 0);
+    assert_value(file, "timezone", "Asia/Tokyo");
+    demote(file);
+    assert_string_equal(file, ROME);
+    serve("");
+    promote(file);
+    assert_string_equal(file, ROME);
+}
+
+static void test_a_value_that_all_nodes_have_stays_theirs(void **state)
+{
+    char file[SIZE] = TOKYO;
+
+    (void)state;
+    serve(TOKYO);
+    serve("");
+    serve(TOKYO);
+    promote(file);
+    demote(file);
+    assert_string_equal(file, TOKYO);
+}
+
+static void test_a_later_change_on_the_successor_stays(void **state)
+{
+    static const char *const changes[] = {"", "timezone = 'UTC'\n"};
+
+    (void)state;
+    serve(TOKYO);
+    for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
+        char file[SIZE] = ROME;
+        char changed[SIZE];
+
+        promote(file);
+        (void)snprintf(changed, sizeof changed, "%s%s", changes[i], strstr(file, INHERITANCE_MARK));
+        demote(changed);
+        assert_string_equal(changed, changes[i]);
+    }
+}
+
+static void test_a_skipped_or_unreadable_value_changes_nothing(void **state)
+{
+    static const char *const records[] = {"timezone",     "timezone=a'b", "timezone=%4",
+                                          "timezone=%00", "work_mem=1GB", " = ! "};
+    char file[SIZE] = ROME;
+    char line[SIZE];
+
+    (void)state;
+    assert_int_equal(rewrite(file, "timezone=UTC", UINT32_MAX), 0);
+    for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
+        assert_int_equal(rewrite(file, records[i], 0), 0);
+    }
+    assert_string_equal(file, ROME);
+    (void)snprintf(line, sizeof line, "search_path = '%0*d'\n", INHERITANCE_VALUE_SIZE, 0);
+    serve(line);
+    assert_string_equal(record, "");
+}
+
+static void test_the_record_forgets_the_oldest_values(void **state)
+{
+    char oldest[SIZE] = "extra_float_digits = 0\n";
+    char newest[SIZE];
+
+    (void)state;
+    for (int i = 0; i <= INHERITANCE_ENDED_MAX; i++) {
+        (void)snprintf(newest, sizeof newest, "extra_float_digits = %d\n", i);
+        serve(newest);
+    }
+    serve("");
+    assert_int_equal(rewrite(oldest, record, 0), 0);
+    assert_int_not_equal(rewrite(newest, record, 0), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_only_parameters_that_change_results_pass, forget),
+        cmocka_unit_test_setup(test_any_text_arrives_as_it_was, forget),
+        cmocka_unit_test_setup(
+            test_a_value_that_has_ended_leaves_the_node_that_first_had_it, forget),
+        cmocka_unit_test_setup(test_a_replaced_value_of_a_former_primary_does_not_return, forget),
+        cmocka_unit_test_setup(
+            test_an_own_value_stays_unless_the_primary_has_one_and_then_returns, forget),
+        cmocka_unit_test_setup(test_a_value_that_all_nodes_have_stays_theirs, forget),
+        cmocka_unit_test_setup(test_a_later_change_on_the_successor_stays, forget),
+        cmocka_unit_test_setup(test_a_skipped_or_unreadable_value_changes_nothing, forget),
+        cmocka_unit_test_setup(test_the_record_forgets_the_oldest_values, forget),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
