@@ -285,7 +285,8 @@ static const struct help {
      "Adds or removes a pg_hba rule on all nodes. A new rule is placed so that earlier rules do "
      "not hide it. NET is a network such as 10.1.0.0/24, or samenet for the networks of the nodes. "
      "Without options, clients in NET get the same access as those in samenet. To reject a role or "
-     "a database from all addresses, use --reject and omit NET.",
+     "a database from all addresses, use --reject and omit NET. A new reject also goes to the "
+     "other site, if there is one.",
      {"admit 10.1.0.0/24", "admit --role app --database shop 10.1.0.0/24",
       "admit --reject --role intern"},
      "Every machine in an allowed network can try to log in. Existing sessions stay connected "

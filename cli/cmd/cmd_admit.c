@@ -4,11 +4,13 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "backup/pgbackrest/shell.h"
 #include "base/name.h"
 #include "cli/call.h"
 #include "cli/cmd.h"
 #include "cli/cmd/admit_members_sys.h"
 #include "cli/cmd/admit_names_sys.h"
+#include "cli/cmd/admit_sites_sys.h"
 #include "cli/edit.h"
 #include "cli/kit/cluster.h"
 #include "cli/kit/samenet_sys.h"
@@ -31,6 +33,7 @@ struct admission {
     bool removes;
     bool checks;
     bool force;
+    bool stays_here;
 
     struct admit_logins logins; /* Without the address. */
     struct node *addresses;
@@ -39,6 +42,7 @@ struct admission {
     struct node *config;
     char etag[CLIENT_ETAG_SIZE];
     struct admit_rules rules;
+    struct admit_sites sites; /* Only a reject has any. */
 };
 
 static bool is_for_all(const struct admission *job)
@@ -364,6 +368,56 @@ static int check_other_lists(const struct admission *job)
     return CTL_OK;
 }
 
+/* A reject that is removed stays at the other sites, which may have their own reason for it. */
+static void find_sites(struct ctl *ctl, struct admission *job)
+{
+    job->sites = (struct admit_sites){&ctl->tree, &job->node, job->cluster, .count = 0};
+    if (job->rejects && !job->stays_here) {
+        admit_find_sites(&job->sites);
+    }
+    for (size_t i = 0; i < job->sites.count; i++) {
+        (void)printf(
+            job->removes ? "Note: this does not change %s. Run the same command there.\n"
+                         : "The reject is also for %s.\n",
+            job->sites.sites[i].name);
+    }
+}
+
+static void add_word(struct text *words, const char *option, const char *value)
+{
+    if (value != NULL) {
+        text_addf(words, " %s", option);
+        backup_add_quoted(words, value);
+    }
+}
+
+static int tell_sites(struct ctl *ctl, const struct admission *job)
+{
+    struct text words = ctl->text;
+
+    if (job->removes || job->checks || job->sites.count == 0) {
+        return CTL_OK;
+    }
+    text_add(&words, "--reject");
+    add_word(&words, "--role=", job->role);
+    add_word(&words, "--database=", job->database);
+    for (const struct node *at = job->addresses->first; at != NULL; at = at->next) {
+        add_word(&words, "", at->text);
+    }
+    return text_overflowed(&words) ? refuse_size(job) : admit_tell_sites(&job->sites, words.data);
+}
+
+/* An earlier run may have reached only this site. */
+static int tell_sites_again(struct ctl *ctl, struct admission *job)
+{
+    find_sites(ctl, job);
+    if (job->sites.count > 0 && !job->checks && !job->force &&
+        !prompt_confirm("Add the rules there too?")) {
+        return CTL_FAILED;
+    }
+    return tell_sites(ctl, job);
+}
+
 static int admit(struct ctl *ctl, struct admission *job)
 {
     struct node *patch = tree_map(&ctl->tree);
@@ -382,7 +436,7 @@ static int admit(struct ctl *ctl, struct admission *job)
         (void)printf("pg_hba already has these rules.\n");
         add_gaps(job, &ctl->text);
         add_contrary(job, &ctl->text);
-        return ctl_print(ctl);
+        return ctl_print(ctl) == CTL_OK ? tell_sites_again(ctl, job) : CTL_FAILED;
     }
     if (show(ctl, job, patch) != CTL_OK) {
         return CTL_FAILED;
@@ -395,6 +449,7 @@ static int admit(struct ctl *ctl, struct admission *job)
     if (check_other_lists(job) != CTL_OK) {
         return CTL_FAILED;
     }
+    find_sites(ctl, job);
     if (job->checks) {
         return CTL_OK;
     }
@@ -411,7 +466,7 @@ static int admit(struct ctl *ctl, struct admission *job)
         job->rejects == job->removes ? ""
                                      : "Existing sessions stay connected. To disconnect them, use "
                                        "pg_terminate_backend().\n");
-    return CTL_OK;
+    return tell_sites(ctl, job);
 }
 
 int cmd_admit(struct ctl *ctl, int argc, char **argv)
@@ -425,6 +480,7 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
             "database", 0, &databases, "NAME", "only for this database, or for replication"),
         OPTION_FLAG("reject", 0, &job.rejects, "reject these logins"),
         OPTION_FLAG("remove", 0, &job.removes, "remove the rule that the other options describe"),
+        OPTION_FLAG("this-site", 0, &job.stays_here, "do not take a reject to the other site"),
         OPTION_FLAG("check", 0, &job.checks, "only show the rules"),
         OPTION_FLAG("force", 0, &job.force, "do not ask for confirmation"),
     };
@@ -443,6 +499,7 @@ int cmd_admit(struct ctl *ctl, int argc, char **argv)
     }
     if (read_request(&ctl->tree, &job, &call, &err) != STATUS_OK ||
         this_node_load(ctl->settings.path, &job.node, &err) != STATUS_OK ||
+        admit_check_relayed(&job.node, &err) != STATUS_OK ||
         ctl_cluster(ctl, NULL, &job.cluster, &err) != STATUS_OK ||
         ctl_get(ctl, "/config", &job.config, job.etag, &err) != STATUS_OK ||
         cluster_check_free(job.config, NULL, &err) != STATUS_OK) {

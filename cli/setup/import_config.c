@@ -26,6 +26,7 @@ static const struct left_setting {
   /* clang-format off */
     {NULL, "pause",           IMPORT_OF_BACKUP, "a paused cluster does not start a primary"},
     {NULL, "standby_cluster", IMPORT_OF_BACKUP, "the new cluster accepts writes itself"},
+    {NULL, "shared_authority", IMPORT_OF_BACKUP, "the new cluster has a certificate authority of its own"},
     {NULL, BACKUP_SECTION,    IMPORT_IS_COPY,   "a copy only reads the old stanza"},
     {NULL,         "slots",                       IMPORT_IS_COPY,   OLD_READERS},
     {NULL,         "permanent_slots",             IMPORT_IS_COPY,   OLD_READERS},
