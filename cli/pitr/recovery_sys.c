@@ -202,7 +202,7 @@ static enum status configure(const struct recovery *recovery, struct err *err)
         "unix_socket_permissions = 0700   # pg_hba.conf trusts this socket.\n"
         "lc_messages = 'C'\n"
         "log_min_error_statement = panic\n";
-    static const char hba[] = "local all all trust\nhost all all 127.0.0.1/32 md5\n";
+    const char *hba = recovery->hba != NULL ? recovery->hba : RECOVERY_SOCKET_RULE;
     static const char *const foreign[] = {
         "standby.signal", RECORD_FILE_NAME, (RECORD_MEMBERS_FILE_NAME), (PRODUCT_NAME ".history"),
         LOG_NAME};

@@ -13,6 +13,9 @@
 #include "cli/kit/dirs_sys.h"
 #include "cli/kit/server_sys.h"
 
+/* Only the owner of the data can open the socket. */
+#define RECOVERY_SOCKET_RULE "local all all trust\n"
+
 enum recovery_use {
     RECOVERY_BESIDE, /* Tablespaces and WAL lie beside those of `live`, and end in RESTORE_NEW. */
     RECOVERY_COPY,   /* All files lie in `dir`, and the server also listens at 127.0.0.1. */
@@ -71,6 +74,7 @@ struct recovery {
     const char *programs;
     const char *user;     /* A superuser. */
     const char *database; /* RECOVERY_COPY needs only this one; NULL: all. */
+    const char *hba;      /* The text of its pg_hba.conf; NULL: only RECOVERY_SOCKET_RULE. */
     char dir[DIRS_PATH_SIZE];
     uint32_t port;
     const char *live; /* The data directory that this machine has of the database, or NULL, */

@@ -16,6 +16,7 @@
 #include "cli/pitr/consumers_sys.h"
 #include "cli/pitr/timelines_sys.h"
 #include "cli/restore/blocked_slots_sys.h"
+#include "cli/restore/copy_logins_sys.h"
 #include "cli/restore/directory_sets_sys.h"
 #include "cli/restore/serving_primary_sys.h"
 #include "pgctl/record.h"
@@ -114,6 +115,7 @@ enum status coming_recover(struct restore *restore, struct err *err)
             "a time");
     }
     if (restore->recovery.use == RECOVERY_COPY) {
+        copy_logins_choose(restore);
         return recover(&restore->recovery, err);
     }
     status = coming_discard(restore, err);

@@ -393,6 +393,11 @@ int from_backup_check(struct setup *job)
         return CTL_FAILED;
     }
     from_backup_announce_port(job);
+    if (job->choice.is_copy) {
+        (void)printf(
+            "The copy has the pg_hba of the backup. If the old cluster has rejected a role "
+            "since then, repeat that with `admit --reject`.\n");
+    }
     if (job->choice.checks) {
         return try_recovery(job, DIRS_PATH("%s/" TRIAL_DIR, above));
     }
