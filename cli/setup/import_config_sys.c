@@ -196,7 +196,8 @@ enum status import_take(const struct imported *imported, struct err *err)
         read_lines(imported, "pg_ident", shared->parent, err) != STATUS_OK) {
         return err->status;
     }
-    if (tree_get(config, "postgresql.pg_hba") != NULL && reach_is_local(listens, &reach)) {
+    reach_guess(listens, &reach);
+    if (tree_get(config, "postgresql.pg_hba") != NULL) {
         tree_put_path(
             tree, config, "postgresql.pg_hba",
             reach_narrow(tree, &reach, tree_get(config, "postgresql.pg_hba"), true));

@@ -13,10 +13,16 @@
 #include "conf/tree.h"
 
 #define REACH_NETWORKS_MAX 32
+#define REACH_ROUTES_MAX   1024
 
 struct reach_network {
     struct ip address;
     struct ip mask;
+};
+
+struct reach_route {
+    struct reach_network network;
+    bool is_open; /* The server listened on the interface through which its clients arrive. */
 };
 
 struct reach {
@@ -24,16 +30,21 @@ struct reach {
     bool has_loopback;
     /* Index 1 is for IPv4. True if the server listened in each network of its machine. */
     bool has_family[2];
-    /* Otherwise only in these. */
+    /* The networks in which it listened. */
     struct reach_network networks[REACH_NETWORKS_MAX];
     size_t network_count;
+    /* The machine's routes, and its networks in which the server did not listen. */
+    struct reach_route routes[REACH_ROUTES_MAX];
+    size_t route_count;
+    /* It listened on some addresses of another machine, whose networks are not known. */
+    bool is_unknown;
 };
 
 /* `listens` is the listen_addresses of a server on this machine; NULL stands for the default. */
 MUST_CHECK enum status reach_find(const char *listens, struct reach *reach, struct err *err);
 
-/* The same for a server of another machine. False unless it listened on loopback at most. */
-bool reach_is_local(const char *listens, struct reach *reach);
+/* The same for a server of another machine. */
+void reach_guess(const char *listens, struct reach *reach);
 
 bool reach_has_other_machines(const struct reach *reach);
 

@@ -114,6 +114,27 @@ def test_a_server_that_listened_on_localhost_admits_no_other_address():
         wait_for(lambda: log_in(n1, address) == (0, ""), "the advised rule")
 
 
+def test_a_wide_rule_admits_no_network_in_which_the_server_did_not_listen():
+    def is_trusted(target):
+        """A connection within the machine comes from the address to which it goes."""
+        return n1.run(*one_server.PSQL, f"host={target} user=postgres", "-w", "-c", "")[0] == 0
+
+    with debian() as n1:
+        address, other, routed = n1.net.addresses["n1"], "10.200.0.1", "10.201.0.0/16"
+        succeed(n1, f"""
+            ip link add other type veth peer name other2; ip link set other up
+            ip address add {other}/24 dev other
+            ip route add {routed} via {n1.net.addresses["client"]}
+            echo "listen_addresses = '{address}'" >{ETC}/conf.d/my.conf
+            echo host all postgres 10.0.0.0/8 trust >>{ETC}/pg_hba.conf
+            echo host shop app {routed} md5 >>{ETC}/pg_hba.conf
+            pg_ctlcluster {OWN_MAJOR} main restart""")
+        assert is_trusted(address) and not is_trusted(other)
+        succeed(n1, CONVERT)
+        assert is_trusted(address) and not is_trusted(other)
+        assert f"host shop app {routed} md5" in succeed(n1, "pgbatonctl show-config")
+
+
 class TestAConvertedServer:
     """The tests share one cluster, which the last one gives back."""
 
