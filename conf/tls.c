@@ -140,7 +140,8 @@ bool conf_tls_is_unverified(const struct conf *conf)
 {
     const struct conf_postgresql *pg = &conf->postgresql;
 
-    if (conf->tls.node_file == NULL || conf->tls.verify) {
+    if (conf->tls.node_file == NULL ||
+        (conf->tls.verify && conf_tls_own_parameter(tree_get(conf->root, "postgresql")) == NULL)) {
         return false;
     }
     if (conf->witness) { /* It has no logins, so only HTTP counts. */

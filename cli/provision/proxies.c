@@ -179,8 +179,16 @@ static void add_pooling(const struct plan *plan, struct text *out)
 /* PgBouncer 1.18 uses no TLS unless it is told to. */
 static void add_optional_tls(const struct plan *plan, struct text *out)
 {
+    const bool has_files = plan->tls != NULL && plan->has_pgbouncers;
+    bool verifies = true;
+
+    if (has_files && (!node_bool(tree_child(plan->tls, "verify"), &verifies) || verifies)) {
+        text_add(out, "; The daemon renews these files, and has PgBouncer read them.\n");
+        proxies_add_pgbouncer_tls(PLAN_STORE_DIR, "allow", out);
+        return;
+    }
     text_add(out, "server_tls_sslmode = prefer\n");
-    if (plan->tls != NULL && plan->has_pgbouncers) {
+    if (has_files) {
         text_add(
             out, "; The daemon renews these files, and has PgBouncer read them.\n"
                  "client_tls_sslmode = allow\n"

@@ -290,10 +290,8 @@ static enum status keep_tls(
     return STATUS_OK;
 }
 
-/*
- * Each new cluster gets an authority. Only with --tls do clients have to use TLS, and do the nodes
- * verify each other. Otherwise a certificate of the user's on one node would stop replication.
- */
+/* Each new cluster gets an authority, by which its nodes verify each other. Only with --tls do
+ * clients have to use TLS. */
 static enum status choose_tls(
     struct ctl *ctl, const struct choice *choice, struct plan *plan, struct err *err)
 {
@@ -327,8 +325,6 @@ static enum status choose_tls(
     }
     if (plan->demands_tls) {
         ctl_put_text(ctl, made, "plain_http", "health");
-    } else {
-        tree_put(&ctl->tree, made, "verify", tree_scalar(&ctl->tree, NODE_BOOL, "false"));
     }
     plan->tls = made;
     return STATUS_OK;

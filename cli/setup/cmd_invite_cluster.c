@@ -17,6 +17,7 @@
 #include "cli/setup/from_server.h"
 #include "conf/hba.h"
 #include "conf/secrets.h"
+#include "conf/tls.h"
 #include "conf/tree_json.h"
 
 struct invitation {
@@ -43,7 +44,9 @@ static struct node *make_lines(
     const struct conf_postgresql *own = &job->node.postgresql;
     const struct conf_user *users[] = {&own->replication, &own->superuser, &own->rewind_user};
     const struct conf_tls *tls = &job->node.file.conf.tls;
-    const char *type = tls->node_file != NULL && tls->verify ? "hostssl" : "host";
+    const char *own_tls = conf_tls_own_parameter(own->root);
+    const bool is_off = own_tls != NULL && text_equal(own_tls, "ssl");
+    const char *type = tls->node_file != NULL && tls->verify && !is_off ? "hostssl" : "host";
     struct node *lines = tree_list(&ctl->tree);
     struct node *known = tree_map(&ctl->tree);
     char from[HBA_ADDRESS_SIZE];

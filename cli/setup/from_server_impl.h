@@ -58,7 +58,7 @@ const struct node *server_first_rule(const struct server *server);
 
 /* --- from_server_shape.c, from_server_notice.c --- */
 
-bool server_keeps_certificate(const struct server *server, const struct plan *plan);
+bool server_keeps_certificate(const struct server *server);
 
 /* Puts the facts into the settings of the first node, and lists the parameters that it leaves. */
 void server_shape(const struct server *server, struct setup *job);

@@ -75,7 +75,7 @@ static void tell_address(const struct server *server, const struct plan *plan)
     } else {
         (void)printf("`dsn` prints where to connect.\n");
     }
-    if (server_keeps_certificate(server, plan)) {
+    if (server_keeps_certificate(server)) {
         (void)printf("- The server keeps its certificate. On another node, a client that verifies "
                      "the server\n"
                      "  sees the certificate that is stored at the same path on that node.\n");

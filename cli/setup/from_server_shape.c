@@ -11,12 +11,12 @@
 #include "conf/tls.h"
 
 /* Clients may verify a certificate that somebody has chosen, but hardly Debian's own. */
-bool server_keeps_certificate(const struct server *server, const struct plan *plan)
+bool server_keeps_certificate(const struct server *server)
 {
     const char *file = member_field(server->facts, "certificate");
 
     return file[0] != '\0' && !text_ends_with(file, CONF_TLS_SELF_SIGNED_FILE) &&
-           (!plan->demands_tls || strstr(file, "-snakeoil") == NULL);
+           strstr(file, "-snakeoil") == NULL;
 }
 
 /* The parameters have only what somebody has written. */
@@ -32,7 +32,7 @@ static unsigned describe_way_in(const struct server *server, const struct setup 
 {
     unsigned facts = IMPORT_OF_SERVER;
 
-    if (!server_keeps_certificate(server, &job->plan) && !keeps_ssl_off(server, &job->plan)) {
+    if (!server_keeps_certificate(server) && !keeps_ssl_off(server, &job->plan)) {
         facts |= IMPORT_GETS_CERTIFICATE;
     }
     if (!member_flag(server->facts, "archives")) {
@@ -133,6 +133,11 @@ void server_shape(const struct server *server, struct setup *job)
     if (keeps_ssl_off(server, &job->plan)) {
         job->plan.tls = NULL;
         (void)tree_remove(root, "tls");
+    } else if (
+        job->plan.tls != NULL && !job->plan.demands_tls && server_keeps_certificate(server)) {
+        /* The authority has not signed that certificate. */
+        tree_put_path(&ctl->tree, root, "tls.verify", tree_scalar(&ctl->tree, NODE_BOOL, "false"));
+        job->plan.tls = tree_get(root, "tls");
     }
     put_parameters(server, job);
     server_put(ctl, root, "bootstrap.dcs.postgresql.pg_hba", make_hba(server, &job->plan));

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/file_sys.h"
-#include "tests/lib/test.h"
+#include "tests/lib/settings.h"
 
 /* People read the example, and `setup` writes the same for their own nodes. */
 static void test_the_example_of_haproxy_is_what_setup_writes(void **state)
@@ -126,6 +126,24 @@ static void test_pgbouncer_leads_to_the_vip_or_to_haproxy(void **state)
 }
 
 /* The init script of the packages before 1.17 gives -d, and looks for the process in this file. */
+static void test_pgbouncer_verifies_the_primary_if_the_nodes_do(void **state)
+{
+    struct plan plan = {.has_pgbouncers = true, .databases_file = "/databases.ini"};
+    static char bytes[PROXIES_BYTES];
+    struct text text;
+
+    (void)state;
+    plan.tls = settings_parse(settings_new(), "{authority_secret: s}");
+    text_init(&text, bytes, sizeof bytes);
+    proxies_add_pgbouncer(&plan, &text);
+    assert_non_null(strstr(bytes, "\nserver_tls_sslmode = verify-ca\n"));
+    assert_non_null(strstr(bytes, "\nclient_tls_sslmode = allow\n"));
+    plan.tls = settings_parse(settings_new(), "{authority_secret: s, verify: false}");
+    text_init(&text, bytes, sizeof bytes);
+    proxies_add_pgbouncer(&plan, &text);
+    assert_non_null(strstr(bytes, "\nserver_tls_sslmode = prefer\n"));
+}
+
 static void test_pgbouncer_can_start_in_the_background(void **state)
 {
     const struct plan plan = {.vip = "10.0.0.100/24"};
@@ -146,6 +164,7 @@ int main(void)
         cmocka_unit_test(test_a_change_of_members_keeps_what_the_user_has_written),
         cmocka_unit_test(test_a_change_of_members_gives_the_file_that_setup_would_write),
         cmocka_unit_test(test_pgbouncer_leads_to_the_vip_or_to_haproxy),
+        cmocka_unit_test(test_pgbouncer_verifies_the_primary_if_the_nodes_do),
         cmocka_unit_test(test_pgbouncer_can_start_in_the_background),
     };
 

@@ -105,6 +105,7 @@ static void test_a_node_whose_roles_verify_is_not_reported_as_unverified(void **
     (void)state;
     assert_false(is_unverified(TLS));
     assert_true(is_unverified(PLAIN));
+    assert_true(is_unverified(TLS "postgresql: {parameters: {ssl_cert_file: own.crt}}"));
     assert_true(is_unverified(PLAIN ROLES "    superuser: {sslmode: require}\n"));
     assert_false(is_unverified(PLAIN BOTH));
     assert_true(is_unverified(PLAIN BOTH "    rewind: {username: rewind}\n"));

@@ -210,6 +210,10 @@ def test_tls_is_turned_on_node_by_node(cluster):
     for machine in cluster.machines.values():
         manual.make_certificate(machine, VIP, CLIENT)
     shutil.copy(cluster.folder / "ca.crt", cluster.client.root / "etc/haproxy")
+    for node in cluster.nodes:
+        succeed(node, "pgbatonctl settings set tls.verify=false --force")
+        succeed(node, "echo server_tls_sslmode = prefer >>/etc/pgbouncer/pgbouncer.ini")
+        cluster.restart_pgbouncer(node)
     certificates, verification = cluster.blocks("certificates", "Install them", "yaml")
     for node in reversed(cluster.whole()):
         cluster.add_settings(certificates, [node])

@@ -206,7 +206,6 @@ class TestAClusterThatServes:
 
     @pytest.fixture(name="cluster", scope="class")
     def cluster_without_tls(self, plain):
-        plain.change({"tls": {"verify": False}})
         plain.turn_tls_off()
         return plain
 
@@ -227,6 +226,9 @@ class TestAClusterThatServes:
         assert plain.plain_http(plain.first, "/cluster")[0] == 200
         self.refuse(plain, f"{SETUP} --tls", "Require TLS")
         self.refuse(plain, f"{ENABLE} --name db.example.com", "settings set tls.names")
+        plain.wait_until_replicas_verify()
+        plain.change({"tls": {"verify": False}})  # As release 0.8.0 made it.
+        wait_for(lambda: "tls_not_verified" in plain.codes(), "note")
         for node in plain.nodes:
             assert "verifies the certificates of all members" in succeed(node, ENABLE)
         plain.wait_until_replicas_verify()

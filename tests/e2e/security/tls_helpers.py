@@ -71,7 +71,8 @@ class Cluster:
         succeed(self.first, "pgbatonctl reload ha --force")
 
     def turn_tls_off(self):
-        """Of a cluster whose nodes do not verify. It is then like one of release 0.7.0."""
+        """The cluster is then like one of release 0.7.0."""
+        self.change({"tls": {"verify": False}})
         self.change({"tls": None})
         for node in self.nodes:
             self.wait_for_rows(address(node), "SHOW ssl", [("off",)], sslmode="disable")

@@ -132,6 +132,9 @@ def test_join_names_what_it_lacks_and_only_the_newest_data_are_given_back():
         succeed(n1, "cp -r /usr/lib/locale /srv/backup; cd /srv/backup/locale;"
                     f" cp -r C.utf8 de_DE.utf8; {german}")
         sql(n1, "CREATE COLLATION de (locale = 'de_DE.utf8'); CREATE TABLE t (t text COLLATE de)")
+        chosen = f"ln -s {one_server.CERTIFICATE} /etc/ssl/certs/db.pem"  # It is kept.
+        succeed(n1, f"{chosen}; sed -i s/ssl-cert-snakeoil.pem/db.pem/ {ETC}/conf.d/shop.conf;"
+                    f" pg_ctlcluster {OWN_MAJOR} main restart")
         before = state(n1)
         setup, code = begin(n1, SETUP.replace(" --tls", ""), "y\n")
         hidden = f"/usr/share/postgresql/{OWN_MAJOR}/extension /var/lib/postgresql"
@@ -142,8 +145,9 @@ def test_join_names_what_it_lacks_and_only_the_newest_data_are_given_back():
         succeed(n2, f"umount {hidden}")
         for machine in (n2, n3):
             one_server.make_certificate(machine)
-            succeed(machine, f"{german}; {JOIN}", code)
+            succeed(machine, f"{german}; {chosen}; {JOIN}", code)
         finish(setup)
+        assert n1.settings()["tls"]["verify"] is False
         wait_until_whole(machines)
 
         succeed(n1, "pgbatonctl switchover --candidate n2 --force")

@@ -113,7 +113,7 @@ def test_a_cluster_is_new_only_if_the_other_machines_were_never_used(tmp_path):
         assert role.decision() == "joins"
 
 
-def test_a_new_cluster_gets_an_authority_and_verifies_when_the_inventory_asks(tmp_path):
+def test_a_new_cluster_gets_an_authority_and_verifies_and_an_old_one_keeps_its_choice(tmp_path):
     def task(expected, **variables):
         checks = ["pgbaton_tls_settings.tls | default({}) == expected",
                   "pgbaton_wants_tls == (expected | length > 0)", "not pgbaton_lacks_certificates"]
@@ -131,7 +131,7 @@ def test_a_new_cluster_gets_an_authority_and_verifies_when_the_inventory_asks(tm
         {"assert": {"that": "pgbaton_wants_tls"}, "vars": task({}, pgbaton_is_new=True)["vars"]},
         note(pgbaton_had={"name": "n1"}), task({}),
         note(pgbaton_had={"tls": verifies}), task(verifies),
-        task(encrypts, pgbaton_is_new=True), task(verifies, pgbaton_is_new=True, pgbaton_tls=True),
+        task(verifies, pgbaton_is_new=True), task(verifies, pgbaton_is_new=True, pgbaton_tls=True),
         note(pgbaton_had={"tls": encrypts}), task(encrypts), task(encrypts, pgbaton_down=["n2"]),
         task(verifies, pgbaton_tls=True)]}
     for name in "defaults", "vars":

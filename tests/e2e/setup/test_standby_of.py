@@ -101,7 +101,8 @@ def test_an_invitation_hides_no_line_by_which_nodes_log_in_without_a_password():
         succeed(b1, manual.here("pgbatonctl setup --cluster b b1=10.0.0.2 --standby-of 10.0.0.1"),
                 code)
         finish(invitation)
-        for_a, for_b = (manual.here(f"host all postgres 10.0.0.{i}/32 scram-sha-256") for i in "12")
+        for_a, for_b = (manual.here(f"hostssl all postgres 10.0.0.{i}/32 scram-sha-256")
+                        for i in "12")
         assert lines_of(a1) == [for_b, *own]
         one_server.wait_for_role([b1], "Standby Leader")
         assert lines_of(b1) == [for_a, for_b, *own]

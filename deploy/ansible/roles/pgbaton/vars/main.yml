@@ -43,10 +43,10 @@ pgbaton_authority: >-
      | first | default('') }}
 pgbaton_has_own_authority: "{{ 'authority_secret' in pgbaton_settings.tls | default({}) or 'authority_secret_file' in pgbaton_settings.tls | default({}) }}"
 pgbaton_wants_tls: "{{ pgbaton_tls | bool or pgbaton_tls_only | bool or pgbaton_authority | length > 0 or pgbaton_is_new | default(false) }}"
-# As after `setup` without --tls, a new cluster encrypts. Its nodes verify each other when the inventory asks for that.
+# The nodes of a new cluster verify each other. Nodes that have `tls.verify: false` keep it until the inventory asks for more.
 pgbaton_only_encrypts: >-
   {{ pgbaton_authority | length > 0 and not (pgbaton_tls | bool or pgbaton_tls_only | bool or pgbaton_has_own_authority) and
-     (pgbaton_is_new | default(false) or pgbaton_all_had | selectattr('tls.verify', 'defined') | rejectattr('tls.verify') | list | length > 0) }}
+     pgbaton_all_had | selectattr('tls.verify', 'defined') | rejectattr('tls.verify') | list | length > 0 }}
 # While a node runs without a certificate, the others must not ask for one. main.yml takes a second round then.
 pgbaton_lacks_certificates: >-
   {{ pgbaton_wants_tls and (
