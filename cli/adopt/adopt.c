@@ -8,7 +8,16 @@
 #include "cli/nodes.h"
 #include "cli/provision/plan.h"
 
-#define PATRONI_TTL "30" /* Its default. */
+/* What Patroni does without these keys. The defaults here would give up some safety. */
+static const struct {
+    const char *path;
+    const char *value;
+} patroni_defaults[] = {
+    {"ttl",                      "30"  },
+    {"strict_reads",             "true"}, /* Its next primary waits until the leader lock has expired. */
+    {"postgresql.use_pg_rewind",
+     "false"                           }, /* A rewind discards the commits that only that node has. */
+};
 
 /* "10.0.0.1:2222" for a host such as 10.0.0.1, db1 or [fd00::1]. */
 static struct node *raft_address(struct tree *tree, const char *api_address, const char *port)
@@ -122,8 +131,14 @@ struct node *adopt_shared(struct tree *tree, const struct adopt_source *source)
     if (shared == NULL || dcs == NULL) {
         return NULL;
     }
-    if (tree_get(dcs, "ttl") == NULL) {
-        tree_put(tree, dcs, "ttl", tree_scalar(tree, NODE_INT, PATRONI_TTL));
+    for (size_t i = 0; i < ARRAY_SIZE(patroni_defaults); i++) {
+        const char *value = patroni_defaults[i].value;
+
+        if (tree_get(dcs, patroni_defaults[i].path) == NULL) {
+            tree_put_path(
+                tree, dcs, patroni_defaults[i].path,
+                tree_scalar(tree, tree_plain_kind(value), value));
+        }
     }
     tree_put_path(tree, shared, "raft.partner_addrs", addresses(tree, source));
     tree_put_path(tree, shared, "raft.password", tree_string(tree, source->password));

@@ -320,8 +320,9 @@ static void say_cluster_differences(const struct adoption *job)
     }
     if (tree_get(job->made, "postgresql.use_pg_rewind") == NULL &&
         tree_get(job->over.config, "postgresql.use_pg_rewind") == NULL) {
-        (void)printf("A former primary will be rewound. To keep Patroni's behavior, set "
-                     "use_pg_rewind to false.\n");
+        (void)printf("use_pg_rewind stays off, so a former primary whose WAL has diverged waits "
+                     "for `" CTL_NAME " reinit`. To rewind it automatically, run: sudo " CTL_NAME
+                     " edit-config -s postgresql.use_pg_rewind=true\n");
     }
     if (member_flag(job->over.config, "pause")) {
         (void)printf(

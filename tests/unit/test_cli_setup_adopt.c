@@ -104,6 +104,27 @@ static void test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared(void
     assert_text(root, "bootstrap.dcs.ttl", "30");
 }
 
+static void test_no_default_is_less_safe_than_under_patroni_and_written_values_stay(void **state)
+{
+    static const char *const cases[][3] = {
+        {"{synchronous_mode: true}",                                 "true",  "false"},
+        {"{postgresql: null}",                                       "true",  "false"},
+        {"{strict_reads: false, postgresql: {use_pg_rewind: true}}", "false", "true" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct settings *settings = settings_new();
+        const struct adopt_source source = {
+            settings_parse(settings, cluster), settings_parse(settings, cases[i][0]), "x", "2222",
+            NULL};
+        const struct node *shared = adopt_shared(&settings->tree, &source);
+
+        assert_text(shared, "bootstrap.dcs.strict_reads", cases[i][1]);
+        assert_text(shared, "bootstrap.dcs.postgresql.use_pg_rewind", cases[i][2]);
+    }
+}
+
 static void test_a_cluster_that_would_lose_something_is_refused(void **state)
 {
     static const char *const cases[][2] = {
@@ -160,6 +181,7 @@ int main(void)
         cmocka_unit_test(test_a_file_of_patroni_becomes_a_file_of_a_node),
         cmocka_unit_test(test_the_configuration_comes_along_without_the_pause),
         cmocka_unit_test(test_a_file_of_another_cluster_is_refused),
+        cmocka_unit_test(test_no_default_is_less_safe_than_under_patroni_and_written_values_stay),
         cmocka_unit_test(test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared),
         cmocka_unit_test(test_a_cluster_that_would_lose_something_is_refused),
         cmocka_unit_test(test_a_change_while_the_machines_come_is_seen),

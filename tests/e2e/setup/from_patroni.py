@@ -41,7 +41,9 @@ exec "$@"
 
 @pytest.fixture(name="lab", scope="module")
 def patroni_lab():
-    with systems.PatroniLab(systems.PATRONI_DEFAULT) as lab:
+    with systems.PatroniLab(systems.PATRONI_DEFAULT | {"synchronous_mode": True}) as lab:
+        for node in lab.nodes.values():
+            node.change_settings({"bootstrap": {"dcs": {"postgresql": {"use_pg_rewind": None}}}})
         lab.start()
         lab.wait_until_healthy()
         yield lab
@@ -111,6 +113,9 @@ def test_patroni_hands_over_while_clients_write(lab):
         lab.wait_until_healthy()
         assert lab.primary() == first
         assert {name: node.postmaster() for name, node in lab.nodes.items()} == before
-        assert lab.rest(first, "/config")[1]["postgresql"]["parameters"]["max_connections"] == 200
+        config = lab.rest(first, "/config")[1]
+        assert config["postgresql"]["parameters"]["max_connections"] == 200
+        assert config["synchronous_mode"] is True and "pause" not in config
+        assert (config.get("strict_reads"), config["postgresql"].get("use_pg_rewind")) == (True, False)
     lab.assert_nothing_lost(probe)
     assert probe.longest_gap() < PATIENCE / 10
