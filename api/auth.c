@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "conf/sample_passwords.h"
 
 #define ADDRESS_BITS 128
 
@@ -72,6 +73,29 @@ static bool login_matches(const struct auth_rules *rules, const struct auth_call
     return username_ok && (password_ok || next_ok);
 }
 
+static bool is_sample(const char *password)
+{
+    return password != NULL && sample_passwords_have(text_after_bom(password));
+}
+
+/* Any wrong login gets AUTH_SAMPLE too, because after a 403 pgbatonctl asks its own node instead.
+ */
+static enum auth_verdict judge_login(
+    const struct auth_rules *rules, const struct auth_caller *caller)
+{
+    const bool is_known =
+        caller->page == AUTH_PAGE_NONE && (caller->local || rules->check_certificate);
+    const bool matches = caller->has_login && login_matches(rules, caller);
+
+    if (!is_known && (matches ? is_sample(caller->password) : is_sample(rules->password))) {
+        return AUTH_SAMPLE;
+    }
+    if (!caller->has_login) {
+        return AUTH_NO_LOGIN;
+    }
+    return matches ? AUTH_OK : AUTH_WRONG_LOGIN;
+}
+
 bool auth_has_no_rule(const struct auth_rules *rules)
 {
     return !rules->check_address && !rules->check_certificate && rules->username == NULL;
@@ -92,10 +116,7 @@ enum auth_verdict auth_judge(const struct auth_rules *rules, const struct auth_c
     if (rules->username == NULL) {
         return auth_has_no_rule(rules) && !caller->local ? AUTH_NOT_LOCAL : AUTH_OK;
     }
-    if (!caller->has_login) {
-        return AUTH_NO_LOGIN;
-    }
-    return login_matches(rules, caller) ? AUTH_OK : AUTH_WRONG_LOGIN;
+    return judge_login(rules, caller);
 }
 
 bool auth_sees_secrets(const struct auth_rules *rules, const struct auth_caller *caller)
@@ -114,6 +135,7 @@ uint32_t auth_code(enum auth_verdict verdict)
     case AUTH_PURPOSE:
     case AUTH_PAGE:
     case AUTH_NOT_LOCAL:
+    case AUTH_SAMPLE:
         return 403;
     case AUTH_NO_LOGIN:
     case AUTH_WRONG_LOGIN:
@@ -144,6 +166,10 @@ const char *auth_text(enum auth_verdict verdict)
         return "Access is denied: changes are accepted only from programs that run on this node, "
                "as root or as PostgreSQL's user, until you set restapi.authentication (username "
                "and password) in the settings file of every node, or restapi.allowlist";
+    case AUTH_SAMPLE:
+        return "Access is denied: restapi.authentication has a publicly known sample password, so "
+               "changes are accepted only from root or PostgreSQL's user on this node; to replace "
+               "the password, run `sudo pgbatonctl secrets rotate api` on the primary";
     case AUTH_NO_LOGIN:
         return "no auth header received: a change requires the username and password of "
                "restapi.authentication";

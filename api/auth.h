@@ -9,6 +9,9 @@
  * programs on this machine may change something, and only those of root and of the users that
  * PostgreSQL and the daemon run as. A web page may never change anything without a login, because a
  * browser also runs pages of strangers.
+ *
+ * Everybody knows a sample password. So it counts only for those programs of this machine, and
+ * beside a client certificate.
  */
 #ifndef PGBATON_API_AUTH_H
 #define PGBATON_API_AUTH_H
@@ -67,6 +70,7 @@ enum auth_verdict {
     AUTH_PURPOSE,     /* 403 */
     AUTH_PAGE,        /* 403 */
     AUTH_NOT_LOCAL,   /* 403 */
+    AUTH_SAMPLE,      /* 403 */
     AUTH_NO_LOGIN,    /* 401 */
     AUTH_WRONG_LOGIN, /* 401 */
 };

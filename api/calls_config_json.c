@@ -10,7 +10,6 @@
 #include "api/calls.h"
 #include "base/text.h"
 #include "conf/limits_json.h"
-#include "conf/sample_passwords.h"
 #include "conf/secrets.h"
 #include "conf/tree_json.h"
 
@@ -256,14 +255,6 @@ static void set_config(struct exchange *exchange, const struct ha_view *view, st
     struct err err;
     char *config;
 
-    /* The cluster would run the commands of this configuration once the password is corrected. */
-    if (cluster->system_identifier == 0 && sample_passwords_open_api(exchange->api->conf)) {
-        answer_sentence(
-            exchange, 403,
-            "a new cluster accepts no changes while it uses a sample password: change "
-            "restapi.authentication.password on every node, and restart the daemons");
-        return;
-    }
     if (cluster->config_size > 0 &&
         tree_json_parse(exchange->tree, cluster->config, cluster->config_size, &before, &err) !=
             STATUS_OK) {

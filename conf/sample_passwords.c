@@ -7,7 +7,7 @@
 
 #define IS_KNOWN "is a publicly known sample password; "
 
-static bool is_sample(const char *password)
+bool sample_passwords_have(const char *password)
 {
     static const char *const others[] = {
         "change me", "secret", "choose-a-long-one", "choose-your-own"};
@@ -20,17 +20,10 @@ static bool is_sample(const char *password)
     return password != NULL && text_starts_with(password, "change-me");
 }
 
-bool sample_passwords_open_api(const struct conf *conf)
-{
-    const struct conf_login *login = &conf->restapi.authentication;
-
-    return is_sample(login->password) || is_sample(login->next_password);
-}
-
 static void check_password(
     const struct node *node, const char *password, bool is_refused, struct problems *problems)
 {
-    if (!is_sample(password)) {
+    if (!sample_passwords_have(password)) {
         return;
     }
     if (is_refused) {

@@ -4,7 +4,7 @@
 
 #include "api/auth.h"
 
-static const struct auth_rules with_password = {.username = "admin", .password = "secret"};
+static const struct auth_rules with_password = {.username = "admin", .password = "sesame"};
 
 static enum auth_verdict judge_login(const char *username, const char *password)
 {
@@ -17,18 +17,18 @@ static enum auth_verdict judge_login(const char *username, const char *password)
 static void test_only_the_right_name_and_password_pass(void **state)
 {
     (void)state;
-    assert_int_equal(judge_login("admin", "secret"), AUTH_OK);
-    assert_int_equal(judge_login("admin", "\xef\xbb\xbfsecret"), AUTH_OK);
+    assert_int_equal(judge_login("admin", "sesame"), AUTH_OK);
+    assert_int_equal(judge_login("admin", "\xef\xbb\xbfsesame"), AUTH_OK);
     assert_int_equal(judge_login(NULL, NULL), AUTH_NO_LOGIN);
     assert_int_equal(judge_login("admin", NULL), AUTH_WRONG_LOGIN);
     assert_int_equal(judge_login("admin", ""), AUTH_WRONG_LOGIN);
-    assert_int_equal(judge_login("", "secret"), AUTH_WRONG_LOGIN);
-    assert_int_equal(judge_login("admin", "secreT"), AUTH_WRONG_LOGIN);
-    assert_int_equal(judge_login("admin", "secre"), AUTH_WRONG_LOGIN);
-    assert_int_equal(judge_login("admin", "secretsecret"), AUTH_WRONG_LOGIN);
-    assert_int_equal(judge_login("admin", "secret secret"), AUTH_WRONG_LOGIN);
-    assert_int_equal(judge_login("Admin", "secret"), AUTH_WRONG_LOGIN);
-    assert_int_equal(judge_login("secret", "admin"), AUTH_WRONG_LOGIN);
+    assert_int_equal(judge_login("", "sesame"), AUTH_WRONG_LOGIN);
+    assert_int_equal(judge_login("admin", "sesamE"), AUTH_WRONG_LOGIN);
+    assert_int_equal(judge_login("admin", "sesam"), AUTH_WRONG_LOGIN);
+    assert_int_equal(judge_login("admin", "sesamesesame"), AUTH_WRONG_LOGIN);
+    assert_int_equal(judge_login("admin", "sesame sesame"), AUTH_WRONG_LOGIN);
+    assert_int_equal(judge_login("Admin", "sesame"), AUTH_WRONG_LOGIN);
+    assert_int_equal(judge_login("sesame", "admin"), AUTH_WRONG_LOGIN);
 }
 
 static void test_a_name_without_a_password_is_asked_for_the_name(void **state)
@@ -42,13 +42,47 @@ static void test_a_name_without_a_password_is_asked_for_the_name(void **state)
     assert_int_equal(auth_judge(&rules, &wrong), AUTH_WRONG_LOGIN);
 }
 
+static void test_a_sample_password_counts_only_where_no_login_would_be_needed(void **state)
+{
+    struct auth_rules rules = {
+        .check_address = true, .username = "admin", .password = "change-me-api"};
+    struct auth_caller caller = {
+        .address_allowed = true,
+        .has_login = true,
+        .username = "admin",
+        .password = "change-me-api"};
+
+    (void)state;
+    assert_int_equal(auth_code(auth_judge(&rules, &caller)), 403);
+    assert_false(auth_sees_secrets(&rules, &caller));
+    caller.password = "\xef\xbb\xbf"
+                      "change-me-api";
+    assert_int_equal(auth_judge(&rules, &caller), AUTH_SAMPLE);
+    caller.local = true;
+    assert_int_equal(auth_judge(&rules, &caller), AUTH_OK);
+    caller.page = AUTH_PAGE_OWN;
+    assert_int_equal(auth_judge(&rules, &caller), AUTH_SAMPLE);
+    caller.page = AUTH_PAGE_NONE;
+    caller.local = false;
+    rules.check_certificate = caller.certificate_ok = true;
+    assert_int_equal(auth_judge(&rules, &caller), AUTH_OK);
+    rules.check_certificate = false;
+
+    /* During a rotation, the real one of the two passwords counts. */
+    rules.next_password = caller.password = "sesame";
+    assert_int_equal(auth_judge(&rules, &caller), AUTH_OK);
+    rules.password = "sesame";
+    rules.next_password = caller.password = "secret";
+    assert_int_equal(auth_judge(&rules, &caller), AUTH_SAMPLE);
+}
+
 static void test_checks_come_in_their_order(void **state)
 {
     const struct auth_rules rules = {
         .check_address = true,
         .check_certificate = true,
         .username = "admin",
-        .password = "secret",
+        .password = "sesame",
     };
     struct auth_caller caller = {0};
 
@@ -61,7 +95,7 @@ static void test_checks_come_in_their_order(void **state)
     caller.has_login = true;
     assert_int_equal(auth_judge(&rules, &caller), AUTH_WRONG_LOGIN);
     caller.username = "admin";
-    caller.password = "secret";
+    caller.password = "sesame";
     assert_int_equal(auth_judge(&rules, &caller), AUTH_OK);
 }
 
@@ -82,14 +116,14 @@ static void test_any_one_rule_lets_others_in(void **state)
     static const struct auth_rules rules[] = {
         {.check_address = true},
         {                   .check_certificate = true                    },
-        { .username = "admin",                     .password = "secret"},
+        { .username = "admin",                     .password = "sesame"},
     };
     const struct auth_caller caller = {
         .address_allowed = true,
         .certificate_ok = true,
         .has_login = true,
         .username = "admin",
-        .password = "secret",
+        .password = "sesame",
     };
 
     (void)state;
@@ -102,14 +136,14 @@ static void test_a_web_page_needs_a_login_and_to_be_our_own(void **state)
 {
     const struct auth_rules open = {0};
     const struct auth_rules allowlist = {.check_address = true};
-    const struct auth_rules login = {.username = "admin", .password = "secret"};
+    const struct auth_rules login = {.username = "admin", .password = "sesame"};
     struct auth_caller caller = {
         .local = true,
         .page = AUTH_PAGE_FOREIGN,
         .address_allowed = true,
         .has_login = true,
         .username = "admin",
-        .password = "secret",
+        .password = "sesame",
     };
 
     (void)state;
@@ -189,6 +223,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_right_name_and_password_pass),
         cmocka_unit_test(test_a_name_without_a_password_is_asked_for_the_name),
+        cmocka_unit_test(test_a_sample_password_counts_only_where_no_login_would_be_needed),
         cmocka_unit_test(test_checks_come_in_their_order),
         cmocka_unit_test(test_without_rules_only_this_machine_may_change_something),
         cmocka_unit_test(test_any_one_rule_lets_others_in),

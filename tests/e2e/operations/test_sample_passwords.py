@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from chores_lab import BareChoresLab
-from lab import API_USER, BUILD, clean_environment, merge
+from lab import API_USER, BUILD, Lab, clean_environment, merge
 from settings_helpers import SAMPLE
 
 COMPLAINT = "is a publicly known sample password"
@@ -64,9 +64,9 @@ def test_a_node_that_cannot_choose_its_passwords_gets_only_a_warning(tmp_path):
     assert validate(tmp_path, STANDBY | SAMPLES).returncode == 1  # The API's is its own.
 
 
-def patch_with_the_sample_login(lab):
+def patch_with_the_sample_login(lab, name="n1"):
     token = base64.b64encode(f"{API_USER}:change-me-api".encode()).decode()
-    with contextlib.closing(lab.http("n1")) as connection:
+    with contextlib.closing(lab.http(name)) as connection:
         connection.request("PATCH", "/config", json.dumps({"owner": "a stranger"}),
                            {"Authorization": f"Basic {token}"})
         return connection.getresponse().status
@@ -78,6 +78,22 @@ def restart_with(lab, change):
     for node in lab.all_nodes():
         node.change_settings(change)
     lab.recover()
+
+
+def test_a_node_that_joins_with_the_sample_opens_no_way_in():
+    with Lab(names=("n1", "n2"), outsiders=("n3",), dcs={"ttl": 10}) as lab:
+        lab.start()
+        lab.wait_until_synchronous()
+        with lab.probe() as probe:
+            lab.admit("n3")
+            lab.node("n3").change_settings({"restapi": SAMPLES["restapi"]})
+            lab.start("n3")
+            lab.wait_until_healthy()
+            assert patch_with_the_sample_login(lab, "n3") == 403
+            assert "owner" not in lab.rest("n1", "/config")[1]
+            assert "secrets rotate" in lab.rest("n3", "/reload", "POST")[1]
+            lab.ctl("reload", "demo", "n3", "--force")  # Another node passes it on.
+        lab.assert_nothing_lost(probe)
 
 
 def test_a_new_cluster_waits_for_other_passwords_and_an_existing_one_lives_on():
@@ -102,10 +118,15 @@ def test_a_new_cluster_waits_for_other_passwords_and_an_existing_one_lives_on():
         lab.wait_until_replicated(replayed=True)
         restart_with(lab, SAMPLES)
         assert lab.do("n1", "check", "-f", "json", status=2).count(COMPLAINT) == 3
-        assert patch_with_the_sample_login(lab) == 200
+        assert patch_with_the_sample_login(lab) == 403
 
-        lost = lab.replicas()[0]
+        # Root on a node still reaches the others, through that node.
+        lost, other = lab.wait_for_primary(), lab.replicas()[0]
+        lab.do(other, "edit-config", "-s", "owner=root", "--force")
+        lab.do(other, "reload", "demo", lost, "--force")
+        lab.wait_until_replicated(replayed=True)
         lab.kill_node(lost)
+        lab.wait_for_another_primary(lost)
         shutil.rmtree(lab.node(lost).data)
         shutil.rmtree(lab.node(lost).raft)
         lab.recover()
