@@ -125,7 +125,8 @@ struct api_answer {
     enum answer_code meaning;
     const char *type; /* A constant. */
     char *body;       /* On the heap, with a NUL; the owner of the answer frees it. NULL: none. */
-    char etag[API_ETAG_SIZE]; /* "" for none. */
+    char etag[API_ETAG_SIZE];    /* "" for none. */
+    char kept[ANSWER_KEPT_SIZE]; /* For ANSWER_KEPT_HEADER; "": none. */
 
     uint64_t wait_id;
     uint64_t wait_ms; /* If no reply comes in this time, the answer is 503. */

@@ -9,13 +9,15 @@
 
 #include "api/api.h"
 #include "api/lag.h"
+#include "api/mask_tag.h"
 #include "api/request.h"
 #include "api/show.h"
 
 /* Everybody may ask for it, and a large one takes long to make, so it is kept. */
 struct masked_config {
     char *source; /* The configuration that it was made from; NULL: there is none yet. */
-    char *text;   /* NULL: that configuration has no secrets. */
+    uint64_t version;
+    char *text; /* NULL: that configuration has no secrets. */
 };
 
 struct api {
@@ -28,6 +30,7 @@ struct api {
     char *earlier_history; /* See history_json.h. */
     struct lag lag;
     struct masked_config masked;
+    struct mask_key mask_key;
 };
 
 struct exchange {

@@ -19,8 +19,8 @@
     "this node does not have the newest configuration yet: try again in a moment, or check " \
     "`pgbatonctl list`"
 
-/* Stars may be longer than the values that they replace. */
-#define MASKED_CONFIG_SIZE ((size_t)3 * CLUSTER_CONFIG_SIZE)
+/* Masks may be longer than the values that they replace. */
+#define MASKED_CONFIG_SIZE ((size_t)7 * CLUSTER_CONFIG_SIZE)
 
 /* A member of 0.7.0 would store the masks that a script has read here, and it shows the secrets to
  * everybody anyway. While the log is being applied, the members may be those of the past. */
@@ -36,9 +36,17 @@ static bool masks_secrets(const struct ha_view *view)
     return true;
 }
 
-static enum status renew_masked(
-    struct masked_config *masked, const struct cluster *cluster, struct err *err)
+static struct secrets_tagger tagger_of(struct api *api, const struct cluster *cluster)
 {
+    api->mask_key.cluster_id = api->raft.cluster_id; /* From calls_look(). */
+    api->mask_key.config_version = cluster->config_version;
+    return mask_key_tagger(&api->mask_key);
+}
+
+static enum status renew_masked(struct api *api, const struct cluster *cluster, struct err *err)
+{
+    const struct secrets_tagger tagger = tagger_of(api, cluster);
+    struct masked_config *masked = &api->masked;
     void *memory;
     struct node *config;
     char *json = NULL;
@@ -46,13 +54,14 @@ static enum status renew_masked(
     struct tree tree;
     struct text text;
 
-    if (masked->source != NULL && text_equal(masked->source, cluster->config)) {
+    if (masked->source != NULL && masked->version == cluster->config_version &&
+        text_equal(masked->source, cluster->config)) {
         return STATUS_OK;
     }
     memory = calls_allocate(CALLS_TREE_BYTES);
     tree_init(&tree, memory, CALLS_TREE_BYTES);
     status = tree_json_parse(&tree, cluster->config, cluster->config_size, &config, err);
-    if (status == STATUS_OK && secrets_mask(&tree, config)) {
+    if (status == STATUS_OK && secrets_mask(&tree, config, &tagger)) {
         json = calls_allocate(MASKED_CONFIG_SIZE);
         text_init(&text, json, MASKED_CONFIG_SIZE);
         status = tree_json_print(config, 0, &text, err);
@@ -61,7 +70,8 @@ static enum status renew_masked(
         free(masked->source);
         free(masked->text);
         *masked = (struct masked_config){
-            calls_copy(cluster->config), json == NULL ? NULL : calls_copy(json)};
+            calls_copy(cluster->config), cluster->config_version,
+            json == NULL ? NULL : calls_copy(json)};
     }
     free(json);
     free(memory);
@@ -87,7 +97,7 @@ void call_config_get(struct exchange *exchange)
     }
     if (!exchange->call->sees_secrets && masks_secrets(show.view)) {
         /* The words of the parser could quote a secret. */
-        if (renew_masked(masked, cluster, &err) != STATUS_OK) {
+        if (renew_masked(exchange->api, cluster, &err) != STATUS_OK) {
             answer_sentence(
                 exchange, 503,
                 "the secrets of the configuration cannot be masked; run `sudo pgbatonctl "
@@ -216,21 +226,33 @@ static bool may_resume(struct exchange *exchange, const struct ha_view *view)
 }
 
 /* False if a mask stands for no stored value, and the caller was told so. */
-static bool unmask(struct exchange *exchange, struct node *wanted, const struct node *before)
+static bool unmask(
+    struct exchange *exchange, const struct cluster *cluster, struct node *wanted,
+    const struct node *before, char kept[ANSWER_KEPT_SIZE])
 {
-    const struct node *mask = secrets_unmask(exchange->tree, wanted, before);
-    char sentence[TREE_PATH_MAX + 256];
-    char path[TREE_PATH_MAX];
+    const struct secrets_tagger tagger = tagger_of(exchange->api, cluster);
+    char stale[ANSWER_KEPT_SIZE];
+    char sentence[sizeof stale + 400];
+    struct text kept_paths;
+    struct text stale_paths;
 
-    if (mask == NULL) {
+    text_init(&kept_paths, kept, ANSWER_KEPT_SIZE);
+    text_init(&stale_paths, stale, sizeof stale);
+    secrets_unmask(exchange->tree, wanted, before, &tagger, &kept_paths, &stale_paths);
+    /* A key may have any character, and a header may not. */
+    for (size_t i = 0; i < kept_paths.length; i++) {
+        kept[i] = (char)(kept[i] >= ' ' && kept[i] <= '~' ? kept[i] : '?');
+    }
+    if (stale_paths.length == 0) {
         return true;
     }
-    tree_path(mask, path);
     text_print(
         sentence, sizeof sentence,
-        "%s: " MASK_STARS " masks a secret, but does not match exactly one stored value here; "
-        "specify the real value, which `sudo pgbatonctl show-config` shows on a node",
-        path);
+        "%s: " MASK_STARS
+        " masks a secret, but does not match the stored value, because that value or %s "
+        "has changed since the mask was read, or the mask was edited; specify the real value, or "
+        "keep the stored one, which `sudo pgbatonctl show-config` shows on a node",
+        stale, exchange->api->mask_key.is_secret ? "raft.password" : "another key");
     answer_sentence(exchange, 400, sentence);
     return false;
 }
@@ -251,6 +273,7 @@ static void set_config(struct exchange *exchange, const struct ha_view *view, st
     const struct cluster *cluster = view->cluster;
     struct command *command = &exchange->action->command;
     struct node *before = NULL;
+    char kept[ANSWER_KEPT_SIZE];
     struct text text;
     struct err err;
     char *config;
@@ -261,7 +284,7 @@ static void set_config(struct exchange *exchange, const struct ha_view *view, st
         answer_sentence(exchange, 503, err.text);
         return;
     }
-    if (!unmask(exchange, wanted, before) || !is_valid(exchange, wanted, before) ||
+    if (!unmask(exchange, cluster, wanted, before, kept) || !is_valid(exchange, wanted, before) ||
         (pauses(before) && !pauses(wanted) && !may_resume(exchange, view))) {
         return;
     }
@@ -273,6 +296,7 @@ static void set_config(struct exchange *exchange, const struct ha_view *view, st
         return;
     }
     answer_body(exchange, API_TYPE_JSON, config);
+    text_copy_cut(exchange->answer->kept, sizeof exchange->answer->kept, kept);
     if (text_equal(config, cluster->config)) {
         answer_etag(exchange, cluster->config_version);
         return;

@@ -57,6 +57,7 @@ struct api *api_create(const struct api_ops *ops, void *owner, const struct conf
     api->owner = owner;
     api->conf = conf;
     api->earlier_history = history_read_earlier(conf->raft.data_dir);
+    mask_key_derive(&api->mask_key, conf);
     return api;
 }
 

@@ -182,7 +182,7 @@ static void answer_with(
     const struct server *server, struct conn *conn, uint32_t code, struct conn_text *body,
     const char *type, const char *etag, const char *more)
 {
-    char headers[HEADERS_SIZE + 512 + sizeof UI_HEADERS];
+    char headers[HEADERS_SIZE + 512 + sizeof UI_HEADERS + ANSWER_KEPT_SIZE];
     struct text text;
 
     text_init(&text, headers, sizeof headers);
@@ -218,9 +218,14 @@ static void print_meaning(enum answer_code meaning, char header[MEANING_SIZE])
 static void answer_from(const struct server *server, struct conn *conn, struct api_answer *from)
 {
     struct conn_text *body = from->body == NULL ? NULL : conn_text_new(from->body);
-    char header[MEANING_SIZE];
+    char header[MEANING_SIZE + sizeof ANSWER_KEPT_HEADER ": \r\n" + ANSWER_KEPT_SIZE];
 
     print_meaning(from->meaning, header);
+    if (from->kept[0] != '\0') {
+        (void)snprintf(
+            &header[strlen(header)], sizeof header - MEANING_SIZE, ANSWER_KEPT_HEADER ": %s\r\n",
+            from->kept);
+    }
     from->body = NULL;
     answer_with(server, conn, from->code, body, from->type, from->etag, header);
     conn_text_drop(body);

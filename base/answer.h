@@ -8,6 +8,10 @@
 
 #define ANSWER_HEADER "Pgbaton-Answer"
 
+/* After a change of the configuration: the keys whose masks have kept the stored value. */
+#define ANSWER_KEPT_HEADER "Pgbaton-Kept"
+#define ANSWER_KEPT_SIZE   1024
+
 enum answer_code {
     ANSWER_PLAIN,     /* The status of HTTP says all. */
     ANSWER_TRY_AGAIN, /* An era is refused for a reason that passes within seconds. */

@@ -193,9 +193,14 @@ bool mask_next(struct mask_scan *scan)
 
 void mask_add(struct text *out, const char *text)
 {
+    mask_add_as(out, text, MASK_STARS);
+}
+
+void mask_add_as(struct text *out, const char *text, const char *mask)
+{
     for (struct mask_scan scan = mask_begin(text); mask_next(&scan);) {
         text_add_bytes(out, text, (size_t)(scan.secret - text));
-        text_add(out, MASK_STARS);
+        text_add(out, mask);
         text = scan.secret + scan.length;
     }
     text_add(out, text);

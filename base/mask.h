@@ -43,4 +43,7 @@ MUST_CHECK bool mask_next(struct mask_scan *scan);
 /* Adds `text` to `out`, with stars in place of each such part. */
 void mask_add(struct text *out, const char *text);
 
+/* The same with `mask` in place of the stars. */
+void mask_add_as(struct text *out, const char *text, const char *mask);
+
 #endif

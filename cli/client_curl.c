@@ -126,6 +126,7 @@ static size_t on_header(char *line, size_t unit, size_t count, void *user)
 
     take_header(line, size, "etag:", answer->etag, sizeof answer->etag);
     take_header(line, size, ANSWER_HEADER ":", answer->meaning, sizeof answer->meaning);
+    take_header(line, size, ANSWER_KEPT_HEADER ":", answer->kept, sizeof answer->kept);
     return size;
 }
 

@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/answer.h"
 #include "base/status.h"
 
 #define CLIENT_ETAG_SIZE 128
@@ -50,6 +51,7 @@ struct client_answer {
     long code;
     char etag[CLIENT_ETAG_SIZE]; /* Empty if there was none. */
     char meaning[32];            /* The value of ANSWER_HEADER, or empty. */
+    char kept[ANSWER_KEPT_SIZE]; /* The same for ANSWER_KEPT_HEADER. */
     char *body;                  /* It ends with a NUL. It is NULL only after a failure. */
     size_t length;               /* bytes */
 };

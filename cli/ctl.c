@@ -508,7 +508,7 @@ static struct nodes order_nodes(struct ctl *ctl, const struct ctl_request *reque
     struct nodes nodes = ctl->nodes;
 
     if (text_equal(request->path, "/config") && request->body != NULL &&
-        secrets_mask(&ctl->tree, tree_copy(&ctl->tree, request->body))) {
+        secrets_mask(&ctl->tree, tree_copy(&ctl->tree, request->body), NULL)) {
         for (uint32_t i = ctl->nodes.count; i-- > 0;) {
             if (is_on_this_machine(ctl->nodes.urls[i])) {
                 nodes_prefer(&nodes, ctl->nodes.urls[i], NO_SCHEME, NO_PORT);

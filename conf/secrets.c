@@ -1,5 +1,6 @@
 #include "conf/secrets.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -9,6 +10,9 @@
 #define DIGITS  "0123456789"
 
 #define MASKED_SIZE 4096 /* A longer text that has a secret is masked as a whole. */
+
+#define TAG_DIGITS 8
+#define MASK_SIZE  (sizeof MASK_STARS "()" + TAG_DIGITS)
 
 #define SECRET_LEAST 4  /* Stars for a shorter one would hit every line, and so show what it is. */
 #define WORD_LEAST   8  /* Of a word in a command that may be a key, if it has a digit ... */
@@ -60,16 +64,22 @@ static bool is_custom(const char *parameter)
     return strchr(parameter, '.') != NULL;
 }
 
+/* The items of a list share its place. The path of each would take a search of the list. */
+static const struct node *place_of(const struct node *node)
+{
+    for (const struct node *above = node->parent; above != NULL; above = above->parent) {
+        node = above->kind == NODE_LIST ? above : node;
+    }
+    return node;
+}
+
 static enum mask_kind judge_place(const struct node *node, enum secrets_source source)
 {
     char whole[TREE_PATH_MAX];
     const char *path = whole;
     bool is_dynamic;
 
-    /* The items of a list share its place. The path of each would take a search of the list. */
-    for (const struct node *above = node->parent; above != NULL; above = above->parent) {
-        node = above->kind == NODE_LIST ? above : node;
-    }
+    node = place_of(node);
     tree_path(node, whole);
     is_dynamic = source == SECRETS_IN_CONFIG || skip_prefix(&path, "bootstrap.dcs.");
     if (!skip_prefix(&path, "postgresql.")) {
@@ -115,47 +125,69 @@ bool secrets_in_parameter(const char *name, const char *value)
 
 /* --- Masks in the cluster's configuration. --- */
 
-/* How a node of the configuration is shown: NULL if as it is. */
-static const char *mask_of(struct tree *tree, const struct node *node)
+/* How a node of the configuration is shown: NULL if as it is. `count` counts the masks. */
+static const char *mask_of(
+    struct tree *tree, const struct node *node, const struct secrets_tagger *tagger,
+    uint32_t *count)
 {
     const char *text = node_text(node);
+    char mask[MASK_SIZE] = MASK_STARS;
     char masked[MASKED_SIZE];
     struct text out;
+    bool is_whole;
 
     if (text == NULL || text[0] == '\0') {
         return NULL;
     }
-    if (judge(node, SECRETS_IN_CONFIG) != MASK_PUBLIC) {
-        return MASK_STARS;
-    }
-    if (!has_secret_part(text)) {
+    is_whole = judge(node, SECRETS_IN_CONFIG) != MASK_PUBLIC;
+    if (!is_whole && !has_secret_part(text)) {
         return NULL;
     }
+    if (tagger != NULL) {
+        char place[TREE_PATH_MAX];
+
+        tree_path(place_of(node), place);
+        text_print(
+            mask, sizeof mask, MASK_STARS "(%08" PRIx32 ")",
+            tagger->tag(tagger->owner, place, text, *count));
+    }
+    (*count)++;
     text_init(&out, masked, sizeof masked);
-    mask_add(&out, text);
-    text = text_overflowed(&out) ? NULL : tree_text(tree, masked);
+    if (!is_whole) {
+        mask_add_as(&out, text, mask);
+    }
+    text = tree_text(tree, is_whole || text_overflowed(&out) ? mask : masked);
     return text == NULL ? MASK_STARS : text;
 }
 
-bool secrets_mask(struct tree *tree, struct node *config)
+bool secrets_mask(struct tree *tree, struct node *config, const struct secrets_tagger *tagger)
 {
     struct tree_walk walk;
-    bool has_masks = false;
+    uint32_t count = 0;
 
     tree_walk_init(&walk, config);
     while (tree_walk_next(&walk)) {
         for (struct node *child = walk.leaving ? NULL : walk.node->first; child != NULL;
              child = child->next) {
-            const char *mask = mask_of(tree, child);
+            const char *mask = mask_of(tree, child, tagger, &count);
 
             if (mask != NULL) {
                 child->kind = NODE_STRING;
                 child->text = mask;
-                has_masks = true;
             }
         }
     }
-    return has_masks;
+    return count > 0;
+}
+
+/* The stars, with or without a tag. */
+static bool is_only_mask(const char *text, size_t length)
+{
+    const size_t stars = strlen(MASK_STARS);
+
+    return text_starts_with(text, MASK_STARS) &&
+           (length == stars ||
+            (length == MASK_SIZE - 1 && text[stars] == '(' && text[length - 1] == ')'));
 }
 
 const struct node *secrets_find_mask(const struct node *root)
@@ -166,11 +198,11 @@ const struct node *secrets_find_mask(const struct node *root)
     while (tree_walk_next(&walk)) {
         const char *text = node_text(walk.node);
 
-        if (text != NULL && text_equal(text, MASK_STARS)) {
+        if (text != NULL && is_only_mask(text, strlen(text))) {
             return walk.node;
         }
         for (struct mask_scan scan = mask_begin(text == NULL ? "" : text); mask_next(&scan);) {
-            if (scan.length == strlen(MASK_STARS) && text_starts_with(scan.secret, MASK_STARS)) {
+            if (is_only_mask(scan.secret, scan.length)) {
                 return walk.node;
             }
         }
@@ -186,7 +218,7 @@ static bool is_mask(const struct node *node)
     if (text == NULL || strstr(text, MASK_STARS) == NULL) {
         return false;
     }
-    if (text_equal(text, MASK_STARS) || judge(node, SECRETS_IN_CONFIG) != MASK_PUBLIC) {
+    if (is_only_mask(text, strlen(text)) || judge(node, SECRETS_IN_CONFIG) != MASK_PUBLIC) {
         return true;
     }
     for (struct mask_scan scan = mask_begin(text); mask_next(&scan);) {
@@ -199,60 +231,49 @@ static bool is_mask(const struct node *node)
     return false;
 }
 
-/* A node of the stored configuration, and the same node as it is shown. */
+/* A walk through the stored configuration, and one through the same as it is shown. */
 struct twins {
-    const struct node *stored;
-    const struct node *shown;
+    struct tree_walk stored;
+    struct tree_walk shown;
 };
 
-/* Items that look alike are matched in their order, unless one was added or removed. */
-static struct twins find_item(const struct node *item, struct twins list)
+/* After the last node it begins again. */
+static void step(struct twins *at)
 {
-    struct twins at = {list.stored->first, list.shown->first};
-    struct twins found = {NULL, NULL};
-    uint32_t rank = 0;
-    uint32_t given = 0;
-    uint32_t kept = 0;
-    bool differ = false;
-
-    for (const struct node *other = item->parent->first; other != NULL; other = other->next) {
-        rank = other == item ? given : rank;
-        given += tree_equal(other, item);
+    while (!tree_walk_next(&at->stored) || !tree_walk_next(&at->shown)) {
+        tree_walk_init(&at->stored, at->stored.root);
+        tree_walk_init(&at->shown, at->shown.root);
     }
-    for (; at.stored != NULL; at = (struct twins){at.stored->next, at.shown->next}) {
-        if (tree_equal(item, at.shown) || tree_equal(item, at.stored)) {
-            differ = differ || (kept > 0 && !tree_equal(found.stored, at.stored));
-            found = kept++ <= rank ? at : found;
+}
+
+static bool share_place(const struct node *a, const struct node *b)
+{
+    char places[2][TREE_PATH_MAX];
+
+    tree_path(place_of(a), places[0]);
+    tree_path(place_of(b), places[1]);
+    return text_equal(places[0], places[1]);
+}
+
+static bool has_text(const struct node *node, const char *text)
+{
+    return node_text(node) != NULL && text_equal(node->text, text);
+}
+
+/* NULL if the mask stands for nothing. A stored value may have stars of its own. The search starts
+ * where the last one ended, because the masks usually keep their order. */
+static const struct node *find_stored(const struct node *mask, struct twins *at)
+{
+    const struct tree_walk start = at->stored;
+
+    do {
+        step(at);
+        if ((has_text(at->shown.node, mask->text) || has_text(at->stored.node, mask->text)) &&
+            share_place(mask, at->stored.node)) {
+            return at->stored.node;
         }
-    }
-    return differ && kept != given ? (struct twins){NULL, NULL} : found;
-}
-
-static const struct node *find_child(const struct node *map, const struct node *like)
-{
-    return like->key == NULL ? NULL : tree_child(map, like->key);
-}
-
-/* NULL if the mask stands for nothing. A stored value may have stars of its own. */
-static const struct node *find_stored(const struct node *mask, struct twins at)
-{
-    const struct node *parts[TREE_DEPTH_MAX + 1];
-    size_t depth = 0;
-
-    for (const struct node *part = mask; part->parent != NULL && depth < ARRAY_SIZE(parts);
-         part = part->parent) {
-        parts[depth++] = part;
-    }
-    while (depth > 0 && at.stored != NULL) {
-        const struct node *part = parts[--depth];
-
-        at = part->key == NULL && at.stored->kind == NODE_LIST
-                 ? find_item(part, at)
-                 : (struct twins){find_child(at.stored, part), find_child(at.shown, part)};
-    }
-    return at.stored != NULL && (tree_equal(mask, at.shown) || tree_equal(mask, at.stored))
-               ? at.stored
-               : NULL;
+    } while (at->stored.node != start.node || at->stored.leaving != start.leaving);
+    return NULL;
 }
 
 static bool has_mask(const struct node *config)
@@ -268,40 +289,60 @@ static bool has_mask(const struct node *config)
     return false;
 }
 
-const struct node *secrets_unmask(struct tree *tree, struct node *config, const struct node *stored)
+#define MORE_PATHS ", ..."
+
+static void add_path(struct text *paths, const struct node *node)
+{
+    char path[TREE_PATH_MAX];
+
+    if (text_ends_with(paths->data, MORE_PATHS)) {
+        return;
+    }
+    tree_path(node, path);
+    if (paths->length + strlen(path) + sizeof ", " MORE_PATHS > paths->size) {
+        text_add(paths, MORE_PATHS);
+    } else {
+        text_addf(paths, "%s%s", paths->length == 0 ? "" : ", ", path);
+    }
+}
+
+void secrets_unmask(
+    struct tree *tree, struct node *config, const struct node *stored,
+    const struct secrets_tagger *tagger, struct text *kept, struct text *stale)
 {
     struct node *shown;
-    const struct node *given; /* It keeps the masks, by which the items of lists are compared. */
-    struct tree_walk reading;
-    struct tree_walk writing;
+    struct tree_walk walk;
+    struct twins at;
 
     if (!has_mask(config)) {
-        return NULL;
+        return;
     }
-    given = tree_copy(tree, config);
+    stored = stored != NULL ? stored : tree_map(tree);
     shown = stored == NULL ? NULL : tree_copy(tree, stored);
-    (void)secrets_mask(tree, shown);
+    (void)secrets_mask(tree, shown, tagger);
     if (tree_full(tree)) {
-        return NULL;
+        return;
     }
-    tree_walk_init(&reading, given);
-    tree_walk_init(&writing, config);
-    while (tree_walk_next(&reading) && tree_walk_next(&writing)) {
-        const struct node *mask = reading.leaving ? NULL : reading.node->first;
-
-        for (struct node *child = writing.node->first; mask != NULL;
-             mask = mask->next, child = child->next) {
-            const struct node *value =
-                is_mask(mask) ? find_stored(mask, (struct twins){stored, shown}) : mask;
+    tree_walk_init(&at.stored, stored);
+    tree_walk_init(&at.shown, shown);
+    step(&at);
+    tree_walk_init(&walk, config);
+    /* A search in vain passes the whole configuration, so there are only as many as can be named.
+     */
+    while (!text_ends_with(stale->data, MORE_PATHS) && tree_walk_next(&walk)) {
+        for (struct node *child = walk.leaving ? NULL : walk.node->first;
+             child != NULL && !text_ends_with(stale->data, MORE_PATHS); child = child->next) {
+            const struct node *value = is_mask(child) ? find_stored(child, &at) : child;
 
             if (value == NULL) {
-                return child;
+                add_path(stale, child);
+            } else if (value != child && !has_text(value, child->text)) {
+                add_path(kept, child);
+                child->kind = value->kind;
+                child->text = value->text;
             }
-            child->kind = value->kind;
-            child->text = value->text;
         }
     }
-    return NULL;
 }
 
 /* --- A text that leaves the machine. --- */

@@ -14,17 +14,28 @@
 
 /* --- The cluster's configuration, for callers that may not change it. --- */
 
-/* True if anything was masked. The caller checks tree_full(). */
-bool secrets_mask(struct tree *tree, struct node *config);
+/*
+ * A mask is the stars and a tag, as in *****(5f0c19ab). The tag differs for another place or value.
+ * All items of a list have the same `place`. `number` counts the masks of the configuration.
+ */
+struct secrets_tagger {
+    uint32_t (*tag)(const void *owner, const char *place, const char *value, uint32_t number);
+    const void *owner;
+};
+
+/* True if anything was masked. Without a `tagger` the masks are only stars. The caller checks
+ * tree_full(). */
+bool secrets_mask(struct tree *tree, struct node *config, const struct secrets_tagger *tagger);
 
 /*
  * Replaces each mask in `config` by the value of `stored` that secrets_mask() shows in this way at
- * the same place. The items of a list may have moved. `stored` may be NULL. Returns the first mask
- * that stands for no stored value, or could stand for several; NULL if there is none. The caller
- * checks tree_full().
+ * the same place, and adds its path to `kept`. The items of a list may have moved. `stored` may be
+ * NULL. The paths of the other masks go to `stale`. Both lists are separated by commas, and end in
+ * "..." if a path did not fit. The caller checks tree_full().
  */
-const struct node *secrets_unmask(
-    struct tree *tree, struct node *config, const struct node *stored);
+void secrets_unmask(
+    struct tree *tree, struct node *config, const struct node *stored,
+    const struct secrets_tagger *tagger, struct text *kept, struct text *stale);
 
 /* The first value that is exactly what secrets_mask() makes, or NULL. `root` may be NULL. */
 const struct node *secrets_find_mask(const struct node *root);

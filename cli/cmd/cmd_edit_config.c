@@ -237,6 +237,9 @@ static enum outcome report(struct client_answer *answer, struct text *wrong)
     switch (answer->code) {
     case 200:
         (void)printf("Configuration changed\n");
+        if (answer->kept[0] != '\0') {
+            (void)printf("These masked keys keep their stored values: %s\n", answer->kept);
+        }
         return OUTCOME_DONE;
     case 400:
     case 422:

@@ -18,6 +18,8 @@
 #define STORED WHOLE("\"push KEY\"", "4711", "one")
 #define MASKED WHOLE("\"*****\"", "\"*****\"", "*****")
 
+#define RAFT_PASSWORD "4be07c19d2a6f358"
+
 static struct api_node node;
 static struct api *api;
 static struct api_answer answer;
@@ -31,6 +33,7 @@ static int set_up(void **state)
         node.cluster.members[i].level = CLUSTER_LEVEL_SAFE_DEFAULTS;
     }
     api_node_set_config(&node, STORED);
+    node.conf.raft.password = RAFT_PASSWORD;
     api = api_create(&api_node_ops, &node, &node.conf);
     answer = (struct api_answer){0};
     return 0;
@@ -66,6 +69,42 @@ static const char *change(const char *method, const char *body)
     return call(method, "/config", body, false);
 }
 
+/* What a reader without a login gets for this configuration, which is the stored one afterwards. */
+static const char *save(const char *config)
+{
+    static char saved[1024];
+
+    api_node_set_config(&node, config);
+    text_copy_cut(saved, sizeof saved, call("GET", "/config", "", false));
+    return saved;
+}
+
+static const char *without_tags(char *text)
+{
+    for (char *at = strstr(text, "*("); at != NULL; at = strstr(at, "*(")) {
+        assert_int_equal(strspn(&at[2], "0123456789abcdef"), 8);
+        memmove(&at[1], &at[11], strlen(&at[11]) + 1);
+    }
+    return text;
+}
+
+static const char *edited(const char *text, const char *old, const char *fresh)
+{
+    static char result[1024];
+    const char *at = strstr(text, old);
+
+    assert_non_null(at);
+    text_print(result, sizeof result, "%.*s%s%s", (int)(at - text), text, fresh, &at[strlen(old)]);
+    return result;
+}
+
+static void restart_with(const char *raft_password)
+{
+    api_destroy(api);
+    node.conf.raft.password = raft_password;
+    api = api_create(&api_node_ops, &node, &node.conf);
+}
+
 static void assert_refused(const char *body, const char *place)
 {
     static const char *const methods[] = {"PUT", "PATCH"};
@@ -81,7 +120,8 @@ static void assert_refused(const char *body, const char *place)
 static void test_only_a_caller_with_rights_sees_the_secrets(void **state)
 {
     (void)state;
-    assert_string_equal(call("GET", "/config", "", false), MASKED);
+    (void)save(STORED);
+    assert_string_equal(without_tags(answer.body), MASKED);
     assert_int_equal(answer.meaning, ANSWER_MASKED);
     assert_string_equal(call("GET", "/config", "", true), STORED);
     assert_int_equal(answer.meaning, ANSWER_PLAIN);
@@ -112,20 +152,68 @@ static void test_no_mask_is_handed_out_while_a_member_would_store_it(void **stat
     node.cluster.members[1].level = CLUSTER_LEVEL_SAFE_DEFAULTS - 1;
     assert_string_equal(call("GET", "/config", "", false), STORED);
     node.view.config_may_be_old = true;
-    assert_string_equal(call("GET", "/config", "", false), MASKED);
+    (void)save(STORED);
+    assert_string_equal(without_tags(answer.body), MASKED);
 }
 
 static void test_a_mask_keeps_the_stored_value(void **state)
 {
+    const char *saved = save(STORED);
+
     (void)state;
-    assert_string_equal(change("PUT", MASKED), STORED);
+    restart_with(RAFT_PASSWORD);
+    node.cluster.config_version++;
+    assert_string_equal(change("PUT", saved), STORED);
     assert_int_equal(action.kind, API_ACTION_NONE);
-    assert_string_equal(change("PATCH", MASKED), STORED);
+    assert_string_equal(change("PATCH", saved), STORED);
     assert_int_equal(action.kind, API_ACTION_NONE);
-    (void)change("PUT", WHOLE("\"push NEW\"", "\"*****\"", "*****"));
-    assert_string_equal(action.command.config, WHOLE("\"push NEW\"", "4711", "one"));
     assert_string_equal(
-        change("PUT", HBA(REJECT ", " LDAP("*****"))), HBA(REJECT ", " LDAP("one")));
+        answer.kept, "postgresql.parameters.archive_command, postgresql.parameters.app.jwt_secret, "
+                     "postgresql.pg_hba[0]");
+    (void)change("PUT", edited(saved, "8MB", "9MB"));
+    assert_string_equal(action.command.config, edited(STORED, "8MB", "9MB"));
+    saved = save(HBA(LDAP("one")));
+    assert_string_equal(
+        change("PUT", edited(saved, "[", "[" REJECT ", ")), HBA(REJECT ", " LDAP("one")));
+    saved = save("{\"a\\r\\nb\": \"https://me:word@host/\"}");
+    assert_non_null(strstr(change("PUT", saved), "me:word@"));
+    assert_string_equal(answer.kept, "a??b");
+}
+
+static void test_a_mask_whose_value_has_changed_is_refused(void **state)
+{
+    const char *saved = save(STORED);
+
+    (void)state;
+    api_node_set_config(&node, WHOLE("\"push BAD\"", "4711", "two"));
+    assert_refused(saved, "postgresql.parameters.archive_command, postgresql.pg_hba[0]: ");
+    assert_refused(MASKED, "postgresql.parameters.archive_command, postgresql.parameters.app.");
+    saved = save("{\"a\": \"x\"}");
+    assert_refused(edited(saved, "\"a\"", "\"b\""), "b: ");
+}
+
+static void test_a_tag_allows_no_guess_without_the_password_of_raft(void **state)
+{
+    static const char *const weak[] = {NULL, "short", "change-me-to-a-long-random-text"};
+    char first[1024];
+
+    (void)state;
+    text_copy_cut(first, sizeof first, save(STORED));
+    restart_with(RAFT_PASSWORD "x");
+    assert_string_not_equal(save(STORED), first);
+    for (size_t i = 0; i < ARRAY_SIZE(weak); i++) {
+        uint64_t version;
+
+        restart_with(weak[i]);
+        text_copy_cut(first, sizeof first, save(WHOLE("\"other\"", "1", "two")));
+        version = node.cluster.config_version;
+        api_node_set_config(&node, STORED);
+        node.cluster.config_version = version;
+        assert_string_equal(call("GET", "/config", "", false), first);
+        assert_string_equal(change("PUT", first), STORED);
+        node.cluster.config_version++;
+        assert_refused(first, "postgresql.parameters.archive_command, ");
+    }
 }
 
 static void test_a_mask_that_matches_no_stored_value_is_refused(void **state)
@@ -146,14 +234,15 @@ static void test_a_mask_that_matches_no_stored_value_is_refused(void **state)
     assert_non_null(strstr(change("PUT", MASKED), "specify the real value"));
 }
 
-static void test_lines_that_look_alike_keep_their_order_and_number(void **state)
+static void test_lines_that_look_alike_are_told_apart(void **state)
 {
+    const char *saved = save(HBA(LDAP("two") ", " LDAP("one")));
+
     (void)state;
-    api_node_set_config(&node, HBA(LDAP("one") ", " LDAP("two")));
-    assert_string_equal(
-        change("PUT", HBA(LDAP("*****") ", " REJECT ", " LDAP("*****"))),
-        HBA(LDAP("one") ", " REJECT ", " LDAP("two")));
-    assert_refused(HBA(LDAP("*****")), "postgresql.pg_hba[0]: ");
+    api_node_set_config(&node, HBA(LDAP("one") ", " LDAP("three") ", " LDAP("two")));
+    assert_string_equal(change("PUT", saved), HBA(LDAP("two") ", " LDAP("one")));
+    api_node_set_config(&node, HBA(LDAP("two")));
+    assert_refused(saved, "postgresql.pg_hba[1]: ");
 }
 
 static void test_stars_that_are_no_mask_are_stored(void **state)
@@ -188,8 +277,10 @@ int main(void)
         CASE(test_the_rights_are_those_for_a_change_or_those_of_root_on_a_node),
         CASE(test_no_mask_is_handed_out_while_a_member_would_store_it),
         CASE(test_a_mask_keeps_the_stored_value),
+        CASE(test_a_mask_whose_value_has_changed_is_refused),
+        CASE(test_a_tag_allows_no_guess_without_the_password_of_raft),
         CASE(test_a_mask_that_matches_no_stored_value_is_refused),
-        CASE(test_lines_that_look_alike_keep_their_order_and_number),
+        CASE(test_lines_that_look_alike_are_told_apart),
         CASE(test_stars_that_are_no_mask_are_stored),
         CASE(test_a_value_that_waits_for_a_restart_is_masked_too),
     };
