@@ -259,7 +259,7 @@ static const struct help {
      "cluster, for example from a backup. PostgreSQL's data is kept. Stop all daemons first. To "
      "remove one node from a cluster, use `member remove` instead.",
      {"remove ha"},
-     "The cluster's configuration and history are deleted; save them first with `state dump`. Run "
+     "The history is deleted. The configuration remains only in PostgreSQL's data directory. Run "
      "the command on every node before you start any daemon. Otherwise the remaining nodes "
      "continue as the old cluster, and may overwrite this node's data."},
     {"pause",

@@ -52,20 +52,3 @@ bool new_cluster_complete(
     }
     return has_added;
 }
-
-bool new_cluster_keep(
-    struct tree *tree, struct node *dcs, const struct node *own, const struct node *stored)
-{
-    bool has_added = false;
-
-    for (size_t i = 0; i < ARRAY_SIZE(stored_values); i++) {
-        const struct stored_value *row = &stored_values[i];
-        const struct node *value = tree_get(stored, row->path);
-
-        if (value != NULL && !is_chosen(row, dcs, own)) {
-            tree_put_path(tree, dcs, row->path, tree_copy(tree, value));
-            has_added = true;
-        }
-    }
-    return has_added;
-}

@@ -19,11 +19,4 @@
 bool new_cluster_complete(
     struct tree *tree, struct node *dcs, const struct node *own, bool has_authority);
 
-/*
- * The same for a cluster that forms again over its data. It adds only the values that `stored`, its
- * last configuration, has for these keys. The settings file may never have named them.
- */
-bool new_cluster_keep(
-    struct tree *tree, struct node *dcs, const struct node *own, const struct node *stored);
-
 #endif

@@ -48,6 +48,8 @@ struct daemon {
     char *initial_config;             /* The text of bootstrap.dcs as JSON; NULL: none. */
     char *new_config;                 /* As in struct ha_settings. */
     char *kept_config;                /* The same. */
+    bool is_kept_config_damaged;
+    bool has_foreign_data; /* They last ran in another cluster. */
     struct ha_dynamic initial_dynamic;
     char self_address[RAFT_ADDRESS_SIZE];
     char bind_address[RAFT_ADDRESS_SIZE];
@@ -227,6 +229,8 @@ MUST_CHECK enum status settings_take(struct daemon *daemon, struct err *err);
  * that they are wrong, because nobody reads them again. */
 MUST_CHECK enum status settings_take_first(
     struct daemon *daemon, const struct raft_loaded *loaded, struct err *err);
+/* Sets `kept_config` and the two flags beside it. It logs what it cannot use. */
+void kept_config_open(struct daemon *daemon, bool has_store);
 void settings_raft(const struct daemon *daemon, struct raft_settings *settings);
 void settings_ha(const struct daemon *daemon, struct ha_settings *settings);
 /* The engine's `configure`: makes the text the configuration that all parts use. */

@@ -1,7 +1,6 @@
 /*
  * The daemon's settings, as its parts want them.
  */
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -134,9 +133,13 @@ void settings_ha(const struct daemon *daemon, struct ha_settings *settings)
     settings->holds_logins = conf->vip != NULL && conf->vip_hold_logins;
     settings->kill_budget_ms =
         conf->guard.kill_budget_ms == CONF_UNSET ? 0 : (uint64_t)conf->guard.kill_budget_ms;
-    settings->initial_config = daemon->initial_config;
+    /* A cluster that begins with a copy of another one's data is new. */
+    settings->initial_config = daemon->has_foreign_data && daemon->new_config != NULL
+                                   ? daemon->new_config
+                                   : daemon->initial_config;
     settings->new_config = daemon->new_config;
     settings->kept_config = daemon->kept_config;
+    settings->is_kept_config_damaged = daemon->is_kept_config_damaged;
     settings->initial_dynamic = daemon->initial_dynamic;
     write_tags(&conf->tags, settings->tags, sizeof settings->tags);
 }
@@ -285,11 +288,10 @@ static enum status print_first_config(const struct node *dcs, char **json, struc
 
 #define NEW_VALUES_BYTES ((size_t)16 << 10) /* Of the tree, for what a new cluster adds. */
 
-/* `dcs`, which may be NULL, with the values of a new cluster, or with those of `stored` if that is
- * not NULL. `*json` stays NULL if there is none to add. */
+/* `dcs`, which may be NULL, with the values of a new cluster. `*json` stays NULL if there is none
+ * to add. */
 static enum status complete_first_config(
-    const struct daemon *daemon, const struct node *dcs, const struct node *stored, char **json,
-    struct err *err)
+    const struct daemon *daemon, const struct node *dcs, char **json, struct err *err)
 {
     const struct node *own = tree_get(daemon->conf.root, "postgresql");
     const bool has_authority = daemon->conf.conf.tls.authority_secret != NULL;
@@ -303,9 +305,7 @@ static enum status complete_first_config(
     ASSERT(memory != NULL);
     tree_init(&tree, memory, size);
     copy = dcs == NULL ? tree_map(&tree) : tree_copy(&tree, dcs);
-    differs =
-        copy != NULL && (stored == NULL ? new_cluster_complete(&tree, copy, own, has_authority)
-                                        : new_cluster_keep(&tree, copy, own, stored));
+    differs = copy != NULL && new_cluster_complete(&tree, copy, own, has_authority);
     if (tree_full(&tree)) {
         status = ERR(err, FULL, "bootstrap.dcs: too large; shorten its longest lists");
     } else if (differs) {
@@ -313,39 +313,6 @@ static enum status complete_first_config(
     }
     free(memory);
     return status;
-}
-
-/* Without its Raft stores, only the copy in the data directory says what the cluster had stored. */
-static void take_kept_config(struct daemon *daemon)
-{
-    const struct conf *conf = &daemon->conf.conf;
-    struct conf_effective *stored = NULL;
-    char path[PATH_MAX];
-    char *json = NULL;
-    size_t length = 0;
-    enum status status;
-    struct err err;
-
-    if (conf->witness || daemon->new_config == NULL) {
-        return;
-    }
-    path_print(path, sizeof path, "%s/patroni.dynamic.json", conf->postgresql.data_dir);
-    status = file_read_alloc(path, CONF_FILE_BYTES, &json, &length, &err);
-    if (status == STATUS_OK) {
-        status = conf_effective_create(conf, json, length, &daemon->problems, &stored, &err);
-    }
-    if (status == STATUS_OK) {
-        status = complete_first_config(
-            daemon, conf->bootstrap.dcs, stored->dynamic.root, &daemon->kept_config, &err);
-    }
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-        log_warning(
-            "could not read the last configuration from \"%s\": %s; if the cluster forms again, "
-            "check its synchronous_mode with `" CTL_NAME " show-config`",
-            path, err.text);
-    }
-    conf_effective_destroy(stored);
-    free(json);
 }
 
 /* The first version of the dynamic configuration as text. NULL, and defaults, without any. */
@@ -363,7 +330,7 @@ static enum status take_first_config(struct daemon *daemon, const struct node *d
         conf_effective_destroy(effective);
     }
     if (status == STATUS_OK) {
-        status = complete_first_config(daemon, dcs, NULL, &daemon->new_config, err);
+        status = complete_first_config(daemon, dcs, &daemon->new_config, err);
     }
     if (status == STATUS_OK) {
         daemon->initial_config = config;
@@ -421,9 +388,7 @@ enum status settings_take_first(
     status = daemon->problems.error_count == 0
                  ? take_first_config(daemon, file->conf.bootstrap.dcs, err)
                  : ERR(err, INVALID, "a new cluster cannot be created with these settings");
-    if (status == STATUS_OK && loaded->hard.cluster_id == 0) {
-        take_kept_config(daemon);
-    }
+    kept_config_open(daemon, loaded->hard.cluster_id != 0);
     return status == STATUS_OK || is_new ? status : take_first_config(daemon, NULL, err);
 }
 

@@ -151,15 +151,21 @@ static void note_request(struct ha *ha, const struct cluster_request *request)
 
 static bool is_first_of_another(const struct ha *ha)
 {
-    const char *const own[] = {
-        ha->settings.initial_config, ha->settings.new_config, ha->settings.kept_config};
+    const char *const own[] = {ha->settings.initial_config, ha->settings.new_config};
 
     for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
         if (own[i] != NULL && text_equal(own[i], ha->cluster.config)) {
             return false;
         }
     }
-    return ha->cluster.config_version == 1 && ha->settings.initial_config != NULL;
+    return ha->cluster.config_version == 1 && ha->settings.initial_config != NULL &&
+           ha->settings.kept_config == NULL;
+}
+
+static bool is_first_unlike_copy(const struct ha *ha)
+{
+    return ha->cluster.config_version == 1 && ha->settings.kept_config != NULL &&
+           !text_equal(ha->settings.kept_config, ha->cluster.config);
 }
 
 /* The line that history and log show: what was decided, and why. */
@@ -200,6 +206,9 @@ static void note_applied(struct ha *ha, const struct command *command)
             is_first_of_another(ha)
                 ? ", from the bootstrap.dcs of another node; this node's bootstrap.dcs differs and "
                   "has no effect: apply the missing settings with edit-config"
+            : is_first_unlike_copy(ha)
+                ? ", from the patroni.dynamic.json of a node with newer data; this node's copy "
+                  "differed: check the result with show-config"
                 : "");
         return;
     case COMMAND_REQUEST_SET:

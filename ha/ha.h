@@ -124,8 +124,9 @@ struct ha_settings {
     const char *initial_config;
     /* The same with the values that a new cluster stores; NULL: initial_config lacks none. */
     const char *new_config;
-    /* The same with those that this node's data last ran with; NULL: there are none to add. */
+    /* The whole configuration that this node's data last ran with; NULL: it is not known. */
     const char *kept_config;
+    bool is_kept_config_damaged;
 };
 
 /* What the daemon sees around PostgreSQL, for ha/findings/. */

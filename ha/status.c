@@ -237,6 +237,8 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .stores_lost = ha_majority_has_lost_its_stores(ha),
         .can_bootstrap = settings->can_bootstrap,
         .has_first_config = settings->initial_config != NULL,
+        .has_kept_config = settings->kept_config != NULL,
+        .is_kept_config_damaged = settings->is_kept_config_damaged,
         .awaits_release = ha->leave.asked_ms != 0 && !ha->leave.may_go,
         .lingers = leave_lingers(ha),
         .log_index = u64_max(ha->log.appended_index, ha->log.applied_index),

@@ -15,6 +15,8 @@
 
 /* See format/members.h. With this beginning it counts as a file of the daemon everywhere. */
 #define RECORD_MEMBERS_FILE_NAME RECORD_FILE_NAME ".members"
+/* That list after `remove`. It names no partners, and only shows whose data these are. */
+#define RECORD_REMOVED_FILE_NAME RECORD_FILE_NAME ".removed"
 
 void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE]);
 

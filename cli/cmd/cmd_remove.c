@@ -4,12 +4,15 @@
  */
 #include <stdio.h>
 
+#include "base/file_sys.h"
 #include "base/name.h"
 #include "cli/call.h"
 #include "cli/cmd.h"
+#include "cli/kit/dirs_sys.h"
 #include "cli/kit/node_sys.h"
 #include "cli/prompt_sys.h"
 #include "conf/load_sys.h"
+#include "pgctl/record.h"
 #include "raft/disk_sys.h"
 
 #define ANSWER_SIZE 128
@@ -51,6 +54,16 @@ static enum status set_store_aside(const char *dir, struct err *err)
     return status;
 }
 
+/* The node no longer waits for these members, but its data keep their configuration. */
+static enum status set_members_aside(const char *data_dir, struct err *err)
+{
+    const char *path = DIRS_PATH("%s/" RECORD_MEMBERS_FILE_NAME, data_dir);
+
+    return file_is_missing(path)
+               ? STATUS_OK
+               : file_rename(path, DIRS_PATH("%s/" RECORD_REMOVED_FILE_NAME, data_dir), err);
+}
+
 static int forget(struct ctl *ctl, const struct conf *conf, const char *scope, bool force)
 {
     const char *dir = conf->raft.data_dir;
@@ -72,12 +85,13 @@ static int forget(struct ctl *ctl, const struct conf *conf, const char *scope, b
         return CTL_FAILED;
     }
     if ((this_node_was_member(dir) && set_store_aside(dir, &err) != STATUS_OK) ||
-        (!conf->witness &&
-         this_node_forget_members(conf->postgresql.data_dir, &err) != STATUS_OK)) {
+        (!conf->witness && conf->postgresql.data_dir != NULL &&
+         set_members_aside(conf->postgresql.data_dir, &err) != STATUS_OK)) {
         return ctl_fail(&err);
     }
     (void)printf(
-        "The cluster state was removed from \"%s\". PostgreSQL's data was kept.\n"
+        "The cluster state was removed from \"%s\". PostgreSQL's data was kept, and so was the "
+        "configuration in its patroni.dynamic.json.\n"
         "Run this command on EVERY other node too, before you start any daemon. Otherwise those "
         "nodes continue with the old cluster, and may overwrite this node's data.\n",
         conf->name);

@@ -79,15 +79,21 @@ void this_node_apply(struct this_node *node, const struct node *config)
         &node->postgresql);
 }
 
+static enum status remove_list(const char *data_dir, const char *name, struct err *err)
+{
+    const char *path = DIRS_PATH("%s/%s", data_dir, name);
+
+    return file_is_missing(path) ? STATUS_OK : file_remove(path, err);
+}
+
 enum status this_node_forget_members(const char *data_dir, struct err *err)
 {
-    char path[THIS_NODE_PATH_SIZE + sizeof "/" RECORD_MEMBERS_FILE_NAME];
-
     if (data_dir == NULL || data_dir[0] == '\0') {
         return STATUS_OK;
     }
-    path_print(path, sizeof path, "%s/" RECORD_MEMBERS_FILE_NAME, data_dir);
-    return file_is_missing(path) ? STATUS_OK : file_remove(path, err);
+    return remove_list(data_dir, RECORD_REMOVED_FILE_NAME, err) == STATUS_OK
+               ? remove_list(data_dir, RECORD_MEMBERS_FILE_NAME, err)
+               : err->status;
 }
 
 bool this_node_was_member(const char *store_dir)

@@ -34,7 +34,7 @@ bool this_node_runs(const char *store_dir);
 bool this_node_was_member(const char *store_dir);
 
 /* Deletes the list of the members in this data directory, which may be NULL or missing. Call this
- * when the nodes are to form a new cluster on purpose. */
+ * when the nodes are to form a new cluster from bootstrap.dcs. */
 MUST_CHECK enum status this_node_forget_members(const char *data_dir, struct err *err);
 
 /* The directory of the programs for data of this version, or for new data if that is 0. False, and

@@ -203,9 +203,9 @@ static enum status configure(const struct recovery *recovery, struct err *err)
         "lc_messages = 'C'\n"
         "log_min_error_statement = panic\n";
     const char *hba = recovery->hba != NULL ? recovery->hba : RECOVERY_SOCKET_RULE;
-    static const char *const foreign[] = {
-        "standby.signal", RECORD_FILE_NAME, (RECORD_MEMBERS_FILE_NAME), (PRODUCT_NAME ".history"),
-        LOG_NAME};
+    static const char *const foreign[] = {"standby.signal",           RECORD_FILE_NAME,
+                                          (RECORD_MEMBERS_FILE_NAME), (RECORD_REMOVED_FILE_NAME),
+                                          (PRODUCT_NAME ".history"),  LOG_NAME};
     static char bytes[OUTPUT_SIZE];
     const char *until_promotion = recovery->use == RECOVERY_COPY ? "fsync = off\n" : "";
     struct text conf;

@@ -39,6 +39,7 @@ static const char *const node_files[] = {
     "patroni.dynamic.json",
     (PRODUCT_NAME ".record"),
     (PRODUCT_NAME ".record.members"),
+    (PRODUCT_NAME ".record.removed"),
     (PRODUCT_NAME ".reserve"),
     (PRODUCT_NAME ".store"),
     (PRODUCT_NAME ".history"),

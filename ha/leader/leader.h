@@ -29,6 +29,10 @@ void first_epoch_tick(struct ha *ha);
 /* True if all members have reported on their data directories, or a majority has and the others
  * were given enough time to start. */
 bool first_epoch_all_have_spoken(struct ha *ha);
+/* The voter whose copy of the last configuration is the newest; 0: no voter has one. */
+uint64_t kept_config_find_holder(const struct ha *ha);
+/* True while that may still change, or if the newest copy is damaged. */
+bool kept_config_is_awaited(struct ha *ha);
 /* For the first grant: the member that was primary before this cluster; 0: it is none of those that
  * have pledged. */
 uint64_t first_epoch_find_primary(const struct ha *ha);

@@ -231,7 +231,7 @@ static uint64_t find_first_config(const struct ha *ha, bool *all_heard)
 enum knowledge {
     KNOWS_NOTHING,    /* A witness, or a member that is silent. */
     KNOWS_PARAMETERS, /* Its own ones may name the synchronous standbys. */
-    KNOWS_DATA,       /* It has data, and with them a copy of their last configuration. */
+    KNOWS_DATA,       /* It has data, and knows whether they came from another cluster. */
 };
 
 static enum knowledge knowledge_of(const struct ha *ha, uint64_t node)
@@ -278,7 +278,7 @@ static void leave_first_config_to(struct ha *ha, uint64_t node)
 }
 
 /* For a bootstrap.dcs that lacks values of a new cluster. A cluster that forms over existing data
- * keeps its configuration, and any other one is new. NULL: it is too early to tell. */
+ * takes it as it is, and any other one is new. NULL: it is too early to tell. */
 static const char *complete_first_config(struct ha *ha, const char *written)
 {
     const uint64_t better = find_better_informed(ha);
@@ -287,27 +287,38 @@ static const char *complete_first_config(struct ha *ha, const char *written)
         leave_first_config_to(ha, better);
         return NULL;
     }
-    if (has_member_with_data(ha)) {
-        return ha->settings.kept_config != NULL ? ha->settings.kept_config : written;
-    }
-    return first_epoch_all_have_spoken(ha) ? ha->settings.new_config : NULL;
+    return has_member_with_data(ha) ? written : ha->settings.new_config;
 }
 
 /* A leader without bootstrap.dcs, such as a witness, lets a member lead that has it. */
-static void keep_first_config(struct ha *ha)
+static const char *take_written_config(struct ha *ha)
 {
     const char *config = ha->settings.initial_config;
     bool all_heard = false;
 
-    if (ha->cluster.config_version != 0) {
-        return;
-    }
     if (config == NULL) {
         leave_first_config_to(ha, find_first_config(ha, &all_heard));
         config = all_heard ? "{}" : NULL;
     }
-    if (config != NULL && ha->settings.new_config != NULL) {
-        config = complete_first_config(ha, config);
+    return config != NULL && ha->settings.new_config != NULL ? complete_first_config(ha, config)
+                                                             : config;
+}
+
+static void keep_first_config(struct ha *ha)
+{
+    const char *config = NULL;
+    uint64_t holder;
+
+    if (ha->cluster.config_version != 0 || kept_config_is_awaited(ha)) {
+        return;
+    }
+    holder = kept_config_find_holder(ha);
+    if (holder == 0) {
+        config = take_written_config(ha);
+    } else if (holder == ha->self) {
+        config = ha->settings.kept_config;
+    } else {
+        leave_first_config_to(ha, holder);
     }
     if (config != NULL) {
         (void)leader_propose(

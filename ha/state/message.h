@@ -257,8 +257,10 @@ struct ha_status {
     uint64_t upstream;                /* The node that it follows in `follows_epoch`; 0: none. */
     bool can_bootstrap;
     bool has_first_config; /* The settings have bootstrap.dcs. */
-    bool shut_out;         /* PostgreSQL takes connections, and its daemon cannot log in. */
-    bool is_crashing;      /* As in struct pg_facts. */
+    bool has_kept_config; /* I started without a Raft store, and my data have a configuration ... */
+    bool is_kept_config_damaged; /* ... or had one. */
+    bool shut_out;               /* PostgreSQL takes connections, and its daemon cannot log in. */
+    bool is_crashing;            /* As in struct pg_facts. */
     bool watchdog_failed;
     uint32_t guard_rings;
     uint32_t server_version;

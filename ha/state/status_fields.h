@@ -113,6 +113,8 @@
     X(AT_ONCE, INT, "sync.priority", sync_priority)                                       \
     X(AT_ONCE, BOOL, "bootstrap", can_bootstrap)                                          \
     X(AT_ONCE, BOOL, "config", has_first_config)                                          \
+    X(AT_ONCE, BOOL, "config.kept", has_kept_config)                                      \
+    X(AT_ONCE, BOOL, "config.damaged", is_kept_config_damaged)                            \
     X(AT_ONCE, BOOL, "shut_out", shut_out)                                                \
     X(AT_ONCE, BOOL, "crashing", is_crashing)                                             \
     X(AT_ONCE, BOOL, "restored", restored)                                                \

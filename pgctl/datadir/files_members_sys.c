@@ -6,19 +6,32 @@
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/record.h"
 
-enum status files_read_members(const char *data_dir, struct members *members, struct err *err)
+static enum status read_list(
+    const char *data_dir, const char *name, struct members *members, struct err *err)
 {
     char path[FILES_PATH_SIZE];
     char text[MEMBERS_TEXT_SIZE];
 
-    if (files_path(path, data_dir, RECORD_MEMBERS_FILE_NAME, err) != STATUS_OK ||
-        !file_exists(path)) {
+    if (files_path(path, data_dir, name, err) != STATUS_OK || !file_exists(path)) {
         return ERR(err, NOT_FOUND, "the data directory has no list of members");
     }
     if (file_read(path, text, sizeof text, NULL, err) != STATUS_OK) {
         return err->status;
     }
     return members_parse(text, members) ? STATUS_OK : ERR(err, CORRUPT, "\"%s\" is damaged", path);
+}
+
+enum status files_read_members(const char *data_dir, struct members *members, struct err *err)
+{
+    return read_list(data_dir, RECORD_MEMBERS_FILE_NAME, members, err);
+}
+
+enum status files_read_last_members(const char *data_dir, struct members *members, struct err *err)
+{
+    const enum status status = files_read_members(data_dir, members, err);
+
+    return status == STATUS_NOT_FOUND ? read_list(data_dir, RECORD_REMOVED_FILE_NAME, members, err)
+                                      : status;
 }
 
 enum status files_write_members(

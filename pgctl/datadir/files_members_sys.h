@@ -12,6 +12,10 @@
 MUST_CHECK enum status files_read_members(
     const char *data_dir, struct members *members, struct err *err);
 
+/* The same, or else the list that `remove` has set aside. */
+MUST_CHECK enum status files_read_last_members(
+    const char *data_dir, struct members *members, struct err *err);
+
 /* `text` is from members_print(). A file that has this text already is not touched. NOT_FOUND if
  * the server `pid` does not run in the directory, which may have been exchanged or unmounted. */
 MUST_CHECK enum status files_write_members(

@@ -3830,6 +3830,48 @@ static void test_only_a_cluster_without_data_begins_with_the_new_configuration(v
     }
 }
 
+/* Node 1 leads first. The last primary is node 3, and node 2 has more WAL than node 1. */
+static void test_a_cluster_without_stores_takes_the_configuration_of_the_newest_data(void **state)
+{
+    static const char *const copies[] = {"{\"n\":1}", "{\"n\":2}", "{\"n\":3}"};
+    static const struct {
+        const char
+            *nodes; /* Has a copy, a damaged one or none, is a witness, or is of an old epoch. */
+        int taken;  /* 0: none is. */
+    } cases[] = {
+        {"ccc", 3},
+        {"wcc", 3},
+        {"ccn", 2},
+        {"ccd", 2},
+        {"cdd", 1},
+        {"cco", 2},
+        {"ndd", 0},
+        {"ood", 0}
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        lab = lab_new(3);
+        for (uint64_t id = 1; id <= 3; id++) {
+            const char kind = cases[i].nodes[id - 1];
+            struct lab_node *node = lab_node(lab, id);
+
+            lab_power_off(lab, id);
+            if (kind != 'w') {
+                has_data(id, 1, PAGES(id == 2 ? 9 : 8), id == 3);
+                node->pg.facts.record.marker_epoch = kind == 'o' ? 1 : 2;
+            }
+            node->settings.witness = kind == 'w';
+            node->settings.kept_config = kind == 'c' || kind == 'o' ? copies[id - 1] : NULL;
+            node->settings.is_kept_config_damaged = kind == 'd';
+            lab_power_on(lab, id);
+        }
+        lab_run(lab, 20000);
+        assert_string_equal(
+            lab_cluster(lab)->config, cases[i].taken == 0 ? "" : copies[cases[i].taken - 1]);
+    }
+}
+
 static void test_a_node_with_the_name_or_address_of_a_member_is_refused(void **state)
 {
     static const struct {
@@ -4401,6 +4443,7 @@ int main(void)
         TEST(test_before_the_first_epoch_members_come_in),
         TEST(test_the_cluster_begins_with_the_configuration_of_whoever_has_one),
         TEST(test_only_a_cluster_without_data_begins_with_the_new_configuration),
+        TEST(test_a_cluster_without_stores_takes_the_configuration_of_the_newest_data),
         TEST(test_a_node_with_the_name_or_address_of_a_member_is_refused),
         TEST(test_a_restored_backup_is_recovered_only_before_the_first_epoch),
         TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary),

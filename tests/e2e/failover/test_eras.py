@@ -176,13 +176,10 @@ def test_a_last_primary_without_its_raft_store_keeps_its_data_in_a_new_cluster(l
     said = refused(lab, first, "failover", "--force", "--candidate", first)
     assert "may still have the newest data" in said
 
-    saved = lab.dir / "config.yaml"
-    saved.write_text(lab.ctl("show-config", on=first).stdout)
     stop_in_turn(lab, lab.nodes)
     for name in (first, second):
         lab.ctl("remove", "demo", "--force", on=name)
     lab.start()
     assert lab.wait_for_primary() == old
-    lab.ctl("edit-config", "--replace", str(saved), "--force", on=old)
     assert lab.rest(old, "/config")[1]["retry_timeout"] == 17
     assert_all_have(lab, old, [first, second], [second, first, old])

@@ -68,6 +68,19 @@ def test_a_cluster_that_forms_over_existing_data_keeps_its_configuration():
         form_again(STORED | {"ttl": 10})
         lab.patch_config(dict.fromkeys(STORED))  # A cluster of an earlier release lacks them.
         form_again({"ttl": 10})
+        backups = {"ttl": 10, "auto_backup": {"keep": 3}}
+        lab.patch_config(backups)
+        form_again(backups)
+
+        # The data of another cluster make a new one, which must not take that one's repository.
+        lab.stop_daemon("n1")
+        members = node.data / "pgbaton.record.members"
+        members.write_text(members.read_text().replace(node.address, "192.0.2.1"))
+        shutil.rmtree(node.raft)
+        node.raft.mkdir()
+        lab.start()
+        assert config_of(lab) == STORED | {"ttl": 10}
+        assert json.loads((node.raft / "unused.dynamic.json").read_text()) == backups
 
 
 # It has the options of version 18, on top of any version.
