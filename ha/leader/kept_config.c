@@ -42,13 +42,23 @@ uint64_t kept_config_find_holder(const struct ha *ha)
     return holder;
 }
 
+static bool has_silent_member(const struct ha *ha)
+{
+    for (uint32_t i = 0; i < ha->raft.member_count; i++) {
+        if (ha_fresh_status(ha, ha->raft.members[i].id) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool kept_config_is_awaited(struct ha *ha)
 {
     const uint64_t holder = kept_config_find_holder(ha);
     const struct ha_status *best = holder == 0 ? NULL : ha_fresh_status(ha, holder);
     char reason[HA_WHY_SIZE];
 
-    if (!first_epoch_all_have_spoken(ha)) {
+    if (has_silent_member(ha) && !first_epoch_all_have_spoken(ha)) {
         return true;
     }
     for (uint32_t i = 0; i < ha->raft.member_count; i++) {

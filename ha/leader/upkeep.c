@@ -287,7 +287,10 @@ static const char *complete_first_config(struct ha *ha, const char *written)
         leave_first_config_to(ha, better);
         return NULL;
     }
-    return has_member_with_data(ha) ? written : ha->settings.new_config;
+    if (has_member_with_data(ha)) {
+        return written;
+    }
+    return first_epoch_all_have_spoken(ha) ? ha->settings.new_config : NULL;
 }
 
 /* A leader without bootstrap.dcs, such as a witness, lets a member lead that has it. */
