@@ -220,6 +220,9 @@ void backups_call_restore(
     if (!fetch->excludes && !fetch->is_oldest) {
         backups_call_add(call, "--reset-db-exclude");
     }
+    if (fetch->refuses_bad_pages) { /* The plan takes such a backup last, and warns. */
+        backups_call_add(call, "--no-" BACKUPS_PAGE_ERROR);
+    }
     backups_call_add_each(call, "--reset-recovery-option --target-timeline=current");
     backups_call_add_each(call, BACKUP_QUIET " restore");
 }
@@ -406,7 +409,8 @@ void backups_call_claim(
 }
 
 void backups_call_expire(
-    struct backups_call *call, const struct conf_backup *conf, const struct backups_expiry *expiry)
+    struct backups_call *call, const struct conf_backup *conf,
+    const struct backups_program *program, const struct backups_expiry *expiry)
 {
     begin_long(call, conf);
     ASSERT(conf->other_repo == 0);
@@ -422,6 +426,9 @@ void backups_call_expire(
     }
     if (expiry->first != NULL) {
         backups_call_add(call, "--set=%s", expiry->first->label);
+    }
+    if (program->refuses_bad_pages) { /* `expiry` keeps the last sound backup, if there is one. */
+        backups_call_add(call, "--no-" BACKUPS_PAGE_ERROR);
     }
     backups_call_add(call, "expire");
 }

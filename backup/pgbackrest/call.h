@@ -87,10 +87,11 @@ struct backups_fetch {
     const char *label;
     const char *data_dir;
     const char *spool_dir;
-    uint64_t processors; /* Of this machine; 0: the user's process-max holds. */
-    uint32_t database;   /* The OID of the only one that is not built in; 0: all. */
-    bool excludes;       /* The caller adds --db-exclude. */
-    bool is_oldest;      /* pgBackRest is older than BACKUPS_VERSION_EXCLUDES. */
+    uint64_t processors;    /* Of this machine; 0: the user's process-max holds. */
+    uint32_t database;      /* The OID of the only one that is not built in; 0: all. */
+    bool excludes;          /* The caller adds --db-exclude. */
+    bool is_oldest;         /* pgBackRest is older than BACKUPS_VERSION_EXCLUDES. */
+    bool refuses_bad_pages; /* See backups_refuses_bad_pages(). */
 };
 
 void backups_call_restore(
@@ -173,6 +174,7 @@ void backups_call_claim(
     uint32_t cluster);
 
 void backups_call_expire(
-    struct backups_call *call, const struct conf_backup *conf, const struct backups_expiry *expiry);
+    struct backups_call *call, const struct conf_backup *conf,
+    const struct backups_program *program, const struct backups_expiry *expiry);
 
 #endif

@@ -91,6 +91,11 @@ bool backups_is_option_on(const char *help)
     return value != NULL && !text_starts_with(value, "false") && !text_starts_with(value, "n");
 }
 
+bool backups_refuses_bad_pages(const char *help)
+{
+    return backups_find_default_value(help) != NULL && backups_find_own_value(help) == NULL;
+}
+
 /* Older versions tell only the type of repo1, but all refuse this option for a directory. */
 void backups_call_is_bucket(struct backups_call *call, const struct conf_backup *conf)
 {
@@ -146,6 +151,7 @@ static void take_options(struct backups_inquiry *inquiry, const char *list)
         return; /* The list has a new form, so its silence about an option means nothing. */
     }
     program->expires = expires == NULL || is_value(expires, "y") || is_value(expires, "true");
+    inquiry->has_page_error = strstr(list, "\n  --" BACKUPS_PAGE_ERROR " ") != NULL;
     program->lacks_archive_timeout = find_in_list(list, "archive-timeout") == NULL;
     program->lacks_process_max = find_in_list(list, "process-max") == NULL;
     /* A level of the user's is meant for gzip. */
@@ -173,6 +179,8 @@ static bool is_needless(const struct backups_inquiry *inquiry, const struct conf
     case BACKUPS_ASK_RETENTION:
     case BACKUPS_ASK_RETENTION_TYPE:
         return !inquiry->has_several_retentions || conf->other_repo != 0;
+    case BACKUPS_ASK_PAGE_ERROR:
+        return !inquiry->has_page_error;
     case BACKUPS_ASK_ZSTD:
         return !conf->fast || !inquiry->lacks_compression;
     case BACKUPS_ASK_ROOM:
@@ -204,6 +212,9 @@ bool backups_inquiry_ask(
         return true;
     case BACKUPS_ASK_RETENTION_TYPE:
         backups_call_option(call, conf, "backup", RETENTION "-type");
+        return true;
+    case BACKUPS_ASK_PAGE_ERROR:
+        backups_call_option(call, conf, "expire", BACKUPS_PAGE_ERROR);
         return true;
     case BACKUPS_ASK_ZSTD: /* A pgBackRest without zstd refuses this. */
         backups_call_begin(call, conf);
@@ -244,6 +255,9 @@ void backups_inquiry_answer(struct backups_inquiry *inquiry, const char *output)
     case BACKUPS_ASK_RETENTION_TYPE:
         program->expires &= has_succeeded;
         program->retains_by_days = is_value(backups_find_own_value(said), "time");
+        break;
+    case BACKUPS_ASK_PAGE_ERROR:
+        program->refuses_bad_pages = backups_refuses_bad_pages(said);
         break;
     case BACKUPS_ASK_ZSTD:
         program->may_use_zstd = has_succeeded;

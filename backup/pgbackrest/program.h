@@ -41,6 +41,13 @@ const char *backups_find_default_value(const char *help);
 /* Takes the answer for an option that is off by default. */
 bool backups_is_option_on(const char *help);
 
+/* From 2.60 on, damaged pages make `restore` and `expire` fail by default. Ask for this option of
+ * the command. Older versions refuse the question. */
+#define BACKUPS_PAGE_ERROR "checksum-page-error"
+
+/* Takes that answer. True if the call must turn the option off, because the user has not set it. */
+bool backups_refuses_bad_pages(const char *help);
+
 /* Succeeds only if this repository is a bucket, and does not touch it. */
 void backups_call_is_bucket(struct backups_call *call, const struct conf_backup *conf);
 
@@ -54,8 +61,9 @@ struct backups_program {
     uint64_t retention;         /* repo1-retention-full; 0: it is not set. */
     bool lacks_archive_timeout; /* The user has not set these two options. */
     bool lacks_process_max;
-    bool may_use_zstd;    /* The program has it, and the user has not chosen a compression. */
-    uint64_t total_bytes; /* Of the volume of auto_backup.directory; 0: not known. */
+    bool refuses_bad_pages; /* Of `expire`; see backups_refuses_bad_pages(). */
+    bool may_use_zstd;      /* The program has it, and the user has not chosen a compression. */
+    uint64_t total_bytes;   /* Of the volume of auto_backup.directory; 0: not known. */
     uint64_t free_bytes;
 };
 
@@ -64,6 +72,7 @@ enum backups_question {
     BACKUPS_ASK_OPTIONS,
     BACKUPS_ASK_RETENTION,
     BACKUPS_ASK_RETENTION_TYPE,
+    BACKUPS_ASK_PAGE_ERROR,
     BACKUPS_ASK_ZSTD,
     BACKUPS_ASK_ROOM,
     BACKUPS_ASK_NOTHING,
@@ -75,6 +84,7 @@ struct backups_inquiry {
     enum backups_question question;
     bool has_several_retentions; /* The list of all options then shows none of them. */
     bool lacks_compression;
+    bool has_page_error;
 };
 
 /* Makes the next call. False if `program` is complete. */

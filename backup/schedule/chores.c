@@ -154,7 +154,8 @@ static void begin_expiry(const struct schedule_turn *turn)
     }
     chores->expires_more = expiry.first != NULL;
     chores->cause = expiry.yields ? SCHEDULE_FOR_ROOM : SCHEDULE_BY_RETENTION;
-    backups_call_expire(&turn->update->call, turn->facts->conf, &expiry);
+    backups_call_expire(
+        &turn->update->call, turn->facts->conf, &turn->schedule->survey.program, &expiry);
 }
 
 static void begin_verify(const struct schedule_turn *turn)

@@ -16,6 +16,7 @@
 #include "cli/kit/run_sys.h"
 #include "cli/pitr/contents_sys.h"
 #include "cli/pitr/links_sys.h"
+#include "cli/pitr/pages_sys.h"
 #include "cli/pitr/repository/repository_sys.h"
 #include "cli/pitr/retry_sys.h"
 #include "conf/size_sys.h"
@@ -32,6 +33,7 @@ struct call {
     struct await progress;
     struct backups_call words;
     bool retries;
+    const char *lock_dir; /* NULL: pgBackRest's own. */
     /* These come before the last word. They can be more and longer than `words` takes. */
     char **options;
     size_t option_count;
@@ -111,6 +113,8 @@ static enum status run_call(struct call *call, bool is_long, struct err *err)
     const struct run run = {
         .argv = argv,
         .argument = call,
+        .variable = call->lock_dir != NULL ? "PGBACKREST_LOCK_PATH" : NULL,
+        .value = call->lock_dir,
         .limit_ms = is_long ? 0 : RUN_SHORT_MS,
         .output = &call->output,
         .errors = &call->errors,
@@ -313,6 +317,37 @@ static void select_databases(
     }
 }
 
+static bool refuses_bad_pages(const struct repository *repository)
+{
+    struct backups_call call;
+    struct err unknown; /* An older version lacks the option. */
+    char *help = NULL;
+    bool refuses;
+
+    backups_call_option(&call, &repository->backup, "restore", BACKUPS_PAGE_ERROR);
+    refuses = repository_run(repository, &call, &help, &unknown) == STATUS_OK &&
+              backups_refuses_bad_pages(help);
+    free(help);
+    return refuses;
+}
+
+/* Newer versions allow one restore of a stanza on a machine, so `backup test` would make that of
+ * the cluster fail. A version without that lock ignores the variable. */
+static enum status run_restore(struct call *call, struct err *err)
+{
+    char dir[DIRS_PATH_SIZE];
+    enum status status;
+    struct err why; /* Without such a directory the usual lock may still be free. */
+
+    call->lock_dir = pages_make_scratch(dir, &why) == STATUS_OK ? dir : NULL;
+    status = run_call(call, true, err);
+    if (call->lock_dir != NULL && file_remove_tree(dir, &why) != STATUS_OK) {
+        (void)ctl_fail(&why);
+    }
+    call->lock_dir = NULL;
+    return status;
+}
+
 static enum status restore_into(struct recovery *recovery, const char *data, struct err *err)
 {
     static struct fetch_tablespaces tablespaces;
@@ -336,6 +371,7 @@ static enum status restore_into(struct recovery *recovery, const char *data, str
         return err->status;
     }
     fetch.is_oldest = version != 0 && version < BACKUPS_VERSION_EXCLUDES;
+    fetch.refuses_bad_pages = refuses_bad_pages(&repository);
     call = begin_call(recovery);
     if (recovery->plan.part != RECOVERY_ALL) {
         select_databases(&call, contents, &fetch);
@@ -347,7 +383,7 @@ static enum status restore_into(struct recovery *recovery, const char *data, str
     if (recovery->plan.part != RECOVERY_NONE) {
         (void)printf("Restoring the backup into \"%s\"\n", recovery->dir);
     }
-    status = run_call(&call, true, err);
+    status = run_restore(&call, err);
     free_options(&call);
     if (status != STATUS_OK) {
         /* A label begins with that of its full backup. */
