@@ -44,9 +44,7 @@ static const struct node *make_environment(struct backup_job *job, bool restores
         {"PGBACKREST_EXPIRE_AUTO",  "n"                                   },
         {"PGHOST",                  host                                  },
     };
-    struct tree *tree = &job->ctl->tree;
-    struct node *map =
-        postgresql->environment != NULL ? tree_copy(tree, postgresql->environment) : tree_map(tree);
+    struct node *map = backup_make_environment(job);
 
     for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
         if (variables[i][1] != NULL) {

@@ -1,6 +1,9 @@
 #include "cli/backup/job.h"
 
+#include <stdlib.h>
+
 #include "cli/kit/run_sys.h"
+#include "pgctl/sql/session.h"
 
 /* The last line of a parameter wins. The server shows no archive_command while its mode is off. */
 #define IN_FILES(name)                                                 \
@@ -64,6 +67,27 @@ enum status backup_ask_server(struct backup_job *job, struct err *err)
     return socket_dir[0] == '/' && ask_at(job, socket_dir, err) == STATUS_OK
                ? STATUS_OK
                : ask_at(job, postgresql->connect_address.host, err);
+}
+
+struct node *backup_make_environment(const struct backup_job *job)
+{
+    const struct conf_postgresql *postgresql = &job->node.postgresql;
+    const struct session session = {.server_major = server_read_version(postgresql->data_dir)};
+    struct tree *tree = &job->ctl->tree;
+    struct node *map =
+        postgresql->environment != NULL ? tree_copy(tree, postgresql->environment) : tree_map(tree);
+    const char *own = map == NULL ? NULL : node_text(tree_child(map, "PGOPTIONS"));
+    char options[4 * SESSION_OPTIONS_SIZE];
+    struct text text;
+
+    own = own != NULL ? own : getenv("PGOPTIONS");
+    text_init(&text, options, sizeof options);
+    text_add(&text, own != NULL ? own : "");
+    session_add_limits(&session, &text);
+    if (!text_overflowed(&text)) { /* Otherwise the user's options stay as they are. */
+        ctl_put_text(job->ctl, map, "PGOPTIONS", options);
+    }
+    return map;
 }
 
 bool backup_is_told(const struct backup_job *job, enum column column)

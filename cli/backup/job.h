@@ -50,6 +50,10 @@ MUST_CHECK enum status backup_read_node(
 MUST_CHECK enum status backup_ask_server(struct backup_job *job, struct err *err);
 bool backup_is_told(const struct backup_job *job, enum column column);
 
+/* postgresql.environment for a pgBackRest that logs in, so that no limit for clients ends it. The
+ * map is in the tree of `ctl`, so check tree_full(). */
+struct node *backup_make_environment(const struct backup_job *job);
+
 /* `backup enable`. Each argument may be NULL. Returns an exit status. */
 int backup_enable(struct backup_job *job, const char *directory, const char *stanza);
 

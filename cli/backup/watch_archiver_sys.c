@@ -186,6 +186,7 @@ static bool gives_up(void *argument, int pid, struct err *err)
 
 int backup_run_watched(const struct backup_job *job, const struct backups_call *call, bool watches)
 {
+    const struct repository repository = {job->repository.backup, backup_make_environment(job)};
     struct watch watch = {.job = job, .moved_ms = clock_boot_ms()};
     const struct run how = {
         .password = job->node.postgresql.superuser.password,
@@ -195,6 +196,10 @@ int backup_run_watched(const struct backup_job *job, const struct backups_call *
         .argument = &watch,
     };
 
+    if (tree_full(&job->ctl->tree)) {
+        (void)ctl_error("out of memory");
+        return RUN_FAILED;
+    }
     (void)ask_server(&watch); /* The backup begins by closing the segment that is current now. */
-    return repository_run_shown(&job->repository, call, &how);
+    return repository_run_shown(&repository, call, &how);
 }

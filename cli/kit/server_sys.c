@@ -271,6 +271,10 @@ enum status server_query(
     chosen.user = &user;
     if (query_connect(settings, make_settings(&chosen, options, settings), query, err) ==
         STATUS_OK) {
+        if (login->major == 0 && !login->replicates && !login->shows_settings &&
+            query_run(*query, SESSION_LIFT_LIMITS, err) != STATUS_OK) {
+            return err->status;
+        }
         return sql == NULL ? STATUS_OK : query_run(*query, sql, err);
     }
     /* PostgreSQL looks for the database only after pg_hba has admitted the login. */

@@ -10,6 +10,7 @@
 #include "cli/kit/server_sys.h"
 #include "cli/setup/from_server_impl.h"
 #include "conf/tree_json.h"
+#include "pgctl/sql/session.h"
 
 enum status server_read_text(struct ctl *ctl, const char *path, const char **text, struct err *err)
 {
@@ -58,11 +59,11 @@ struct question {
 
 static size_t make_login(
     const struct question *question, const struct postmaster *postmaster,
-    struct sql_setting settings[])
+    char options[SESSION_OPTIONS_SIZE], struct sql_setting settings[])
 {
-    static const char options[] =
+    static const char own[] =
         "-c search_path= -c role=none -c client_encoding=UTF8 -c client_min_messages=error"
-        " -c standard_conforming_strings=on -c statement_timeout=0 -c log_statement=none"
+        " -c standard_conforming_strings=on -c log_statement=none"
         " -c default_transaction_read_only=off -c password_encryption=scram-sha-256 -c jit=off"
         " -c log_min_duration_statement=-1 -c log_min_error_statement=panic"
         " -c pg_stat_statements.track=none";
@@ -75,7 +76,13 @@ static size_t make_login(
         {"application_name", CTL_NAME                       },
         {"options",          options                        },
     };
+    const struct session session = {
+        .server_major = server_read_version(question->server->dir), .is_superuser = true};
+    struct text text;
 
+    text_init(&text, options, SESSION_OPTIONS_SIZE);
+    text_add(&text, own);
+    session_add_limits(&session, &text);
     memcpy(settings, all, sizeof all);
     return ARRAY_SIZE(all);
 }
@@ -103,6 +110,7 @@ static int print_answer(void *argument)
     const struct question *question = argument;
     struct postmaster postmaster;
     struct sql_setting settings[SQL_SETTINGS_MAX];
+    char options[SESSION_OPTIONS_SIZE];
     struct query *query = NULL;
     int status = CTL_OK;
     struct err err;
@@ -110,7 +118,8 @@ static int print_answer(void *argument)
     if (server_find_socket(question->server->dir, &postmaster, &err) != STATUS_OK) {
         return ctl_error("%s. The server must be running", err.text);
     }
-    if (query_connect(settings, make_login(question, &postmaster, settings), &query, &err) !=
+    if (query_connect(
+            settings, make_login(question, &postmaster, options, settings), &query, &err) !=
         STATUS_OK) {
         status = advise_login(question->server, postmaster.port, &err);
     } else if (query_run(query, question->sql, &err) != STATUS_OK) {
@@ -146,6 +155,7 @@ static int run_secret(void *argument)
     const struct question *question = argument;
     struct sql_setting settings[SQL_SETTINGS_MAX];
     struct postmaster postmaster;
+    char options[SESSION_OPTIONS_SIZE];
     struct sql_pq *pq;
     struct err err;
     enum status status;
@@ -153,7 +163,7 @@ static int run_secret(void *argument)
     if (server_find_socket(question->server->dir, &postmaster, &err) != STATUS_OK) {
         return ctl_error("%s. The server must be running", err.text);
     }
-    pq = sql_pq_create(settings, make_login(question, &postmaster, settings));
+    pq = sql_pq_create(settings, make_login(question, &postmaster, options, settings));
     status = server_run_secret(pq, question->sql, SERVER_PATIENCE_MS, &err);
     sql_pq_destroy(pq);
     return status == STATUS_OK ? CTL_OK : ctl_fail(&err);

@@ -21,6 +21,7 @@
 #include "cli/upgrade/survey_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/os/programs_sys.h"
+#include "pgctl/sql/session.h"
 #include "pgctl/version.h"
 #include "pgfiles/postmaster_pid.h"
 
@@ -155,12 +156,18 @@ static enum status run_pg_upgrade(
     char server[4 * UPGRADE_FILE_SIZE];
     const bool has_password =
         upgrade->password != NULL && text_equal(facts->first_user, upgrade->user);
+    char options[SESSION_OPTIONS_SIZE];
+    struct text text;
     enum status status;
 
     /* pg_upgrade sets what else it needs. It sends the hash of each role's password to the new
-     * server, whose statistics of statements outlast a stop. */
-    if (setenv("PGOPTIONS", "-c role=none -c pg_stat_statements.track=none", 1) != 0 ||
-        unsetenv("PGHOST") != 0 ||
+     * server, whose statistics of statements outlast a stop. That server has only limits that the
+     * old one knows too. */
+    text_init(&text, options, sizeof options);
+    text_add(&text, "-c role=none -c pg_stat_statements.track=none");
+    session_add_limits(
+        &(struct session){.server_major = upgrade->from, .is_superuser = true}, &text);
+    if (setenv("PGOPTIONS", options, 1) != 0 || unsetenv("PGHOST") != 0 ||
         (has_password && setenv("PGPASSWORD", upgrade->password, 1) != 0)) {
         return ERR(err, IO, "out of memory");
     }

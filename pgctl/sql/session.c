@@ -23,18 +23,23 @@ struct option {
     enum need need;
 };
 
-/* Nothing of a role or database cancels, delays or forbids what the session does. */
+/* Limits that are meant for clients. statement_timeout is set apart. */
+static const struct option limits[] = {
+    {"lock_timeout",                        "0",  NEED_NOTHING             },
+    {"idle_in_transaction_session_timeout", "0",  NEED_NOTHING             },
+    {"idle_session_timeout",                "0",  NEED_IDLE_SESSION_TIMEOUT},
+    {"transaction_timeout",                 "0",  NEED_TRANSACTION_TIMEOUT },
+    {"temp_file_limit",                     "-1", NEED_SUPERUSER           },
+};
+
+/* Nothing of a role or database delays or forbids what the session does. */
 static const struct option unhindered[] = {
-    {"synchronous_commit",                  "local",            NEED_NOTHING             },
-    {"default_transaction_isolation",       "read\\ committed", NEED_NOTHING             },
-    {"default_transaction_read_only",       "off",              NEED_NOTHING             },
-    {"default_transaction_deferrable",      "off",              NEED_NOTHING             },
-    {"lock_timeout",                        "0",                NEED_NOTHING             },
-    {"idle_in_transaction_session_timeout", "0",                NEED_NOTHING             },
-    {"idle_session_timeout",                "0",                NEED_IDLE_SESSION_TIMEOUT},
-    {"transaction_timeout",                 "0",                NEED_TRANSACTION_TIMEOUT },
-    {"post_auth_delay",                     "0",                NEED_NOTHING             },
-    {"exit_on_error",                       "off",              NEED_NOTHING             },
+    {"synchronous_commit",             "local",            NEED_NOTHING},
+    {"default_transaction_isolation",  "read\\ committed", NEED_NOTHING},
+    {"default_transaction_read_only",  "off",              NEED_NOTHING},
+    {"default_transaction_deferrable", "off",              NEED_NOTHING},
+    {"post_auth_delay",                "0",                NEED_NOTHING},
+    {"exit_on_error",                  "off",              NEED_NOTHING},
 };
 
 static const struct option own[] = {
@@ -78,7 +83,6 @@ static const struct option own[] = {
  /* A small query stays small. */
     {"jit",                             "off",      NEED_NOTHING                 },
     {"max_parallel_workers_per_gather", "0",        NEED_NOTHING                 },
-    {"temp_file_limit",                 "-1",       NEED_SUPERUSER               },
  /* pg_stat_get_activity() keeps the statements of all sessions, in a file if they exceed this.
   */
     {"work_mem",                        "256MB",    NEED_NOTHING                 },
@@ -117,9 +121,17 @@ static void add_options(
     }
 }
 
+void session_add_limits(const struct session *session, struct text *text)
+{
+    text_addf(
+        text, "%s-c statement_timeout=%u", text->length == 0 ? "" : " ",
+        session->statement_timeout_ms);
+    add_options(session, limits, ARRAY_SIZE(limits), text);
+}
+
 void session_add_script_options(const struct session *session, struct text *text)
 {
-    text_addf(text, "-c statement_timeout=%u", session->statement_timeout_ms);
+    session_add_limits(session, text);
     add_options(session, unhindered, ARRAY_SIZE(unhindered), text);
 }
 

@@ -41,6 +41,17 @@ struct session {
 /* A call that writes WAL without a transaction ID, and that no reader of a logical slot sees. */
 #define SESSION_WRITE_WAL(name) "pg_catalog.pg_create_restore_point('pgbaton " name "')"
 
+/* Lifts the limits that session_add_limits() leaves out while the major version is not known. */
+#define SESSION_LIFT_LIMITS                                                             \
+    "SELECT pg_catalog.set_config(name, '0', false) FROM pg_catalog.pg_settings WHERE " \
+    "name OPERATOR(pg_catalog.~) '^(idle_session|transaction)_timeout$'"
+
+/*
+ * Adds only the options that lift the limits for clients, for a program such as pgBackRest. They
+ * win over options that `text` has already.
+ */
+void session_add_limits(const struct session *session, struct text *text);
+
 /*
  * Adds the options for our own queries. search_path is empty, so the queries must name the schema
  * of everything that they use.

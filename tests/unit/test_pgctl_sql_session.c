@@ -78,6 +78,23 @@ static void test_a_script_finds_its_tables_and_nothing_limits_it(void **state)
     assert_true(has(options, "-c synchronous_commit=local"));
 }
 
+static void test_a_program_loses_only_the_limits_that_its_server_knows(void **state)
+{
+    char options[SESSION_OPTIONS_SIZE];
+    struct text text;
+
+    (void)state;
+    for (uint32_t major = 13; major <= 17; major++) {
+        text_init(&text, options, sizeof options);
+        text_add(&text, "-c statement_timeout=5");
+        session_add_limits(&(struct session){.server_major = major}, &text);
+        assert_true(has(options, "-c statement_timeout=5 -c statement_timeout=0 "));
+        assert_int_equal(has(options, "-c idle_session_timeout=0"), major >= 14);
+        assert_int_equal(has(options, "-c transaction_timeout=0"), major >= 17);
+        assert_false(has(options, "synchronous_commit"));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -85,6 +102,7 @@ int main(void)
         cmocka_unit_test(test_who_is_no_superuser_does_not_set_what_only_superusers_may),
         cmocka_unit_test(test_a_session_may_load_what_those_of_clients_load),
         cmocka_unit_test(test_a_script_finds_its_tables_and_nothing_limits_it),
+        cmocka_unit_test(test_a_program_loses_only_the_limits_that_its_server_knows),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

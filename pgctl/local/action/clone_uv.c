@@ -59,7 +59,10 @@
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/hosts_uv.h"
 #include "pgctl/local/slots/replica_slots_uv.h"
+#include "pgctl/os/programs_sys.h"
 #include "pgctl/record.h"
+
+#define VERSION_MS 10000
 
 #define BASEBACKUP_TRIES 2
 #define RETRY_MS         1000
@@ -666,7 +669,8 @@ static void on_basebackup_line(struct local *local, const char *line)
     step_tell(local, line);
 }
 
-static void run_basebackup(struct local *local)
+/* If the version is not known, pg_basebackup may still work, or it says what is wrong. */
+static void run_basebackup(struct local *local, const struct run_result *version)
 {
     const struct conf_user *user = &local->pg.replication;
     const struct pg_upstream *upstream = &local->action.upstream;
@@ -679,6 +683,7 @@ static void run_basebackup(struct local *local)
     text_add(&text, " connect_timeout=10");
     local_spec(local, &spec, 0);
     local_spec_login(local, &spec, user);
+    local_spec_unlimited(&spec, run_succeeded(version) ? programs_major(version->output) : 0);
     local_program(local, local->pg.bin_name.pg_basebackup, "pg_basebackup", &spec);
     add_places(local, &spec);
     run_spec_arg(&spec, "--dbname=%s", conninfo);
@@ -689,6 +694,17 @@ static void run_basebackup(struct local *local)
     action_leave_sync(&spec);
     action_add_options(local->pg.basebackup, is_forbidden, ACTION_OPTIONS_PROGRAM, &spec);
     step_run_line(local, &spec, on_basebackup_line, after_method);
+}
+
+/* The source has the major version of this node's programs, or its copy would be of no use. */
+static void begin_basebackup(struct local *local)
+{
+    struct run_spec spec;
+
+    local_spec(local, &spec, VERSION_MS);
+    local_program(local, local->pg.bin_name.postgres, "postgres", &spec);
+    run_spec_arg(&spec, "--version");
+    step_run(local, &spec, run_basebackup);
 }
 
 static bool is_own_key(const char *key)
@@ -753,7 +769,7 @@ static void next_method(struct local *local)
     if (method == NULL) {
         local_fail(local, "there is no method to create a replica");
     } else if (text_equal(method, "basebackup")) {
-        run_basebackup(local);
+        begin_basebackup(local);
     } else if (method_says(&local->pg, method, "keep_data")) {
         run_custom(local);
     } else {

@@ -38,6 +38,7 @@
 #include "pgctl/os/programs_sys.h"
 #include "pgctl/sql/hostaddr_sys.h"
 #include "pgctl/sql/login.h"
+#include "pgctl/sql/session.h"
 #include "pgctl/sql/standby_slots.h"
 #include "pgctl/standby_name.h"
 #include "pgctl/version.h"
@@ -331,6 +332,16 @@ void local_script_spec(const struct local *local, struct run_spec *spec)
     if (local->pg.krbsrvname != NULL) {
         run_spec_env(spec, "PGKRBSRVNAME=%s", local->pg.krbsrvname);
     }
+}
+
+void local_spec_unlimited(struct run_spec *spec, uint32_t major)
+{
+    char options[SESSION_OPTIONS_SIZE];
+    struct text text;
+
+    text_init(&text, options, sizeof options);
+    session_add_limits(&(struct session){.server_major = major}, &text);
+    run_spec_env(spec, "PGOPTIONS=%s %s", or_default(getenv("PGOPTIONS"), ""), options);
 }
 
 const char *local_service(const struct local *local, const struct conf_user *user)

@@ -151,6 +151,9 @@ void local_program(
 void local_spec(const struct local *local, struct run_spec *spec, uint64_t limit_ms);
 /* The same for a command of the settings: PostgreSQL's user, the daemon's environment. */
 void local_script_spec(const struct local *local, struct run_spec *spec);
+/* No limit for clients ends this program, which logs in to a server of that major version. It is
+ * not for the user's commands, which may log in to a pooler or to an older server. */
+void local_spec_unlimited(struct run_spec *spec, uint32_t major);
 /* The section of the password file that has the password of this user's key; NULL: none. */
 const char *local_service(const struct local *local, const struct conf_user *user);
 

@@ -19,6 +19,7 @@ static void prepare(const struct backup_task *task, struct run_spec *spec)
     char host[CONF_HOST_MAX];
 
     local_script_spec(local, spec);
+    local_spec_unlimited(spec, local->data_version);
     local_host(local, host, sizeof host);
     run_spec_env(
         spec, "PGHOST=%s",
