@@ -418,6 +418,16 @@ static void tell_other_archive(
     }
 }
 
+static void tell_new_place(
+    const struct conf_backup *before, const struct conf_backup *wanted, struct text *out)
+{
+    if (backups_place(before) != backups_place(wanted)) {
+        text_add(
+            out, "Warning: if that repository is new, nothing is archived until you run `" CTL_NAME
+                 " backup enable` on a node where it is mounted\n");
+    }
+}
+
 static void tell_reach(
     const struct conf_backup *before, const struct conf_backup *wanted, struct text *out)
 {
@@ -463,6 +473,7 @@ void edit_tell_warnings(
     tell_unknown_codes(before, wanted, out);
     tell_reach(&old_backup, &new_backup, out);
     if (new_backup.stanza != NULL) {
+        tell_new_place(&old_backup, &new_backup, out);
         tell_other_archive(before, wanted, out);
     }
     problems_init(&refusals);

@@ -366,7 +366,6 @@ struct conf_backup {
     const char *at;
     int64_t at_ms; /* The same, since midnight in UTC. */
     int64_t full_every_ms;
-    bool require_mark;
     bool verify;
     bool fast;
     bool allow_gap;

@@ -19,7 +19,9 @@ static const char *why_dynamic(const void *owner, const struct node *node, const
     const char *misplaced = conf_why_misplaced(node);
 
     (void)owner;
-    (void)path;
+    if (text_equal(path, BACKUP_SECTION ".require_mark")) {
+        return NULL; /* Up to 0.8.0 `setup` stored it. Each repository now needs its mark. */
+    }
     return misplaced != NULL ? misplaced : unknown;
 }
 

@@ -736,10 +736,6 @@
     X("auto_backup.full_every", "", SECONDS, backup.full_every_ms, "0..31536000", "7d", NULL,      \
       RELOAD,                                                                                      \
       "The interval between full backups. The backups in between contain only what has changed.")  \
-    X("auto_backup.require_mark", "", BOOL, backup.require_mark, "", "false", NULL, RELOAD,        \
-      "With true, the repository directory is used only if it contains pgbaton/STANZA, so that "   \
-      "no backups are written to a mount point whose volume is not mounted. `setup` and `backup "  \
-      "enable` create that subdirectory and set this.")                                            \
     X("auto_backup.verify", "", BOOL, backup.verify, "", "false", NULL, RELOAD,                    \
       "After each full backup, the primary verifies the whole repository before anything "         \
       "expires. An object store may charge for these reads. `setup` and `backup enable` set "      \

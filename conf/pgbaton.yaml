@@ -269,8 +269,6 @@ bootstrap:
       #at: 02:00
       # The interval between full backups. The backups in between contain only what has changed. (0..31536000; default 7d; reload)
       #full_every: 7d
-      # With true, the repository directory is used only if it contains pgbaton/STANZA, so that no backups are written to a mount point whose volume is not mounted. `setup` and `backup enable` create that subdirectory and set this. (default false; reload)
-      #require_mark: false
       # After each full backup, the primary verifies the whole repository before anything expires. An object store may charge for these reads. `setup` and `backup enable` set this. (default false; reload)
       #verify: false
       # Backups use zstd compression and half of the processors, up to four. Your own pgBackRest options take precedence. `setup` and `backup enable` set this for a new stanza. (default false; reload)

@@ -561,8 +561,8 @@ ROW(BACKUP_DIRECTORY_MISSING, BACKUP, WARNING, 0,
     "the backup directory \"{directory}\" does not exist on this node",
     "mount the same volume at that path as on the other nodes")
 ROW(BACKUP_NOT_MOUNTED, BACKUP, WARNING, 0,
-    "the backup directory \"{directory}\" has no subdirectory pgbaton/{stanza}",
-    "mount its volume; if the volume is new, run " CTL("backup enable") " here")
+    "the backup repository \"{directory}\" has neither the stanza nor the mark pgbaton/{stanza}",
+    "mount its volume; if the repository is new, run " CTL("backup enable") " here")
 ROW(BACKUP_READ_ONLY, BACKUP, WARNING, 0,
     "PostgreSQL's user cannot write to the backups in \"{directory}\"",
     "mount the volume read-write, check the owner and mode of its directories, and give that user "

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "ha/ha_impl.h"
+#include "ha/repositories.h"
 #include "ha/request.h"
 
 static uint32_t refuse(char *text, size_t size, uint32_t code, const char *why)
@@ -128,6 +129,64 @@ static const char *what_is_missing(const struct ha *ha)
     return hears_replica(ha) ? "" : "cluster does not have members except leader; ";
 }
 
+/* If some candidates are unsuited, the request gets the best of the others for which it could wait.
+ * Returns an unsuited one if there is no other, and otherwise 0. */
+static uint64_t steer_away(
+    const struct ha *ha, struct cluster_request *request,
+    bool (*is_unsuited)(const struct ha *ha, uint64_t node))
+{
+    struct choose_input input;
+    uint64_t unsuited = 0;
+    uint32_t kept = 0;
+    uint64_t best;
+
+    candidates_find_asked(ha, candidates_moment(ha), request, &input);
+    for (uint32_t i = 0; i < input.count; i++) {
+        const struct choose_candidate candidate = input.candidates[i];
+        const enum choose_lasts lasts = choose_why_not_lasts(choose_judge(&input, &candidate));
+
+        if (lasts == CHOOSE_BY_RIGHT) {
+            continue;
+        }
+        if (is_unsuited(ha, candidate.node)) {
+            unsuited = unsuited != 0 ? unsuited : candidate.node;
+        } else if (lasts == CHOOSE_PASSES || request->scheduled_wall_ms != 0) {
+            input.candidates[kept++] = candidate;
+        }
+    }
+    input.count = kept;
+    if (unsuited == 0 || kept == 0) {
+        return unsuited;
+    }
+    best = choose_primary(&input);
+    request->to = best != 0 ? best : input.candidates[0].node;
+    request->site[0] = '\0';
+    return 0;
+}
+
+static bool lacks_repository(const struct ha *ha, uint64_t node)
+{
+    return ha_find_lacked_repository(ha, node) != 0;
+}
+
+static uint32_t check_repositories(
+    const struct ha *ha, struct cluster_request *request, char *text, size_t size)
+{
+    const uint64_t node =
+        request->kind == CLUSTER_REQUEST_SWITCHOVER ? steer_away(ha, request, lacks_repository) : 0;
+
+    if (node == 0) {
+        return 0;
+    }
+    text_print(
+        text, size,
+        "switchover is not possible: pgbackrest.conf on \"%s\" does not define repo%u, so that "
+        "backup repository would get no WAL; add it there, or to retire it, remove it on all "
+        "nodes, and then run `reload`. To change the primary anyway, run `failover`",
+        ha_name(ha, node), (unsigned)ha_find_lacked_repository(ha, node));
+    return 412;
+}
+
 uint32_t ha_check_request(
     const struct ha *ha, enum cluster_request_kind kind, const char *from_name, const char *to_name,
     const char *site, uint64_t scheduled_wall_ms, uint64_t now_wall_ms,
@@ -166,7 +225,7 @@ uint32_t ha_check_request(
     lasts = choose_why_not_lasts(request_judge(ha, request, why, sizeof why));
     ASSERT(lasts == CHOOSE_PASSES || why[0] != '\0');
     if (lasts == CHOOSE_PASSES || (lasts == CHOOSE_FOR_NOW && scheduled_wall_ms != 0)) {
-        return 0;
+        return check_repositories(ha, request, text, text_size);
     }
     text_init(&answer, text, text_size);
     text_addf(
@@ -176,61 +235,34 @@ uint32_t ha_check_request(
     return 412;
 }
 
-/* Leaves only the candidates that sort text as the primary does and for which the request could
- * wait. Returns one that was left out for its sort order, or 0. */
-static uint64_t keep_sorting_alike(const struct ha *ha, bool is_for_now, struct choose_input *input)
+static bool sorts_differently(const struct ha *ha, uint64_t node)
 {
-    uint64_t different = 0;
-    uint32_t kept = 0;
+    const struct ha_status *status = ha_known_status(ha, node);
 
-    for (uint32_t i = 0; i < input->count; i++) {
-        const struct choose_candidate candidate = input->candidates[i];
-        const struct ha_status *status = ha_known_status(ha, candidate.node);
-        const enum choose_lasts lasts = choose_why_not_lasts(choose_judge(input, &candidate));
-
-        if (lasts == CHOOSE_BY_RIGHT) {
-            continue;
-        }
-        if (status != NULL && status->clients.sorts_differently) {
-            different = different != 0 ? different : candidate.node;
-        } else if (lasts == CHOOSE_PASSES || !is_for_now) {
-            input->candidates[kept++] = candidate;
-        }
-    }
-    input->count = kept;
-    return different;
+    return status != NULL && status->clients.sorts_differently;
 }
 
 uint32_t ha_check_sort_order(
     const struct ha *ha, struct cluster_request *request, char *text, size_t text_size)
 {
     const struct ha_status *leader = ha_known_status(ha, ha->cluster.last.node);
-    struct choose_input input;
     uint64_t different;
-    uint64_t best;
 
     /* A standby leader may differ from its upstream itself, and then nothing can get worse. */
     if (request->kind != CLUSTER_REQUEST_SWITCHOVER ||
         (ha->cluster.last.standby && leader != NULL && leader->clients.sorts_differently)) {
         return 0;
     }
-    candidates_find_asked(ha, candidates_moment(ha), request, &input);
-    different = keep_sorting_alike(ha, request->scheduled_wall_ms == 0, &input);
+    different = steer_away(ha, request, sorts_differently);
     if (different == 0) {
         return 0;
     }
-    if (input.count == 0) {
-        text_print(
-            text, text_size,
-            "switchover is not possible: \"%s\" sorts text differently than the primary, "
-            "so queries would miss rows and unique indexes would accept duplicates; to switch "
-            "over anyway, run `switchover --allow-different-sort-order` (\"allow_different_sort_"
-            "order\": true in the REST API), and rebuild the indexes immediately afterwards",
-            ha_name(ha, different));
-        return 412;
-    }
-    best = choose_primary(&input);
-    request->to = best != 0 ? best : input.candidates[0].node;
-    request->site[0] = '\0';
-    return 0;
+    text_print(
+        text, text_size,
+        "switchover is not possible: \"%s\" sorts text differently than the primary, "
+        "so queries would miss rows and unique indexes would accept duplicates; to switch "
+        "over anyway, run `switchover --allow-different-sort-order` (\"allow_different_sort_"
+        "order\": true in the REST API), and rebuild the indexes immediately afterwards",
+        ha_name(ha, different));
+    return 412;
 }

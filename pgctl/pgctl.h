@@ -748,9 +748,11 @@ struct pg_slots {
     char archive_gap[PG_WAL_NAME_SIZE]; /* The same. */
     uint32_t failover_slots;            /* The same. */
     bool is_primary_away;               /* No other node is known to be writable. */
-    bool needs_feedback; /* The copies of the primary's slots need hot_standby_feedback. */
-    bool is_change_due;  /* A switchover waits, so new slots are copied at once. */
-    bool wants_size;     /* A member waits to hear pg_space.size. */
+    bool needs_feedback;     /* The copies of the primary's slots need hot_standby_feedback. */
+    bool is_change_due;      /* A switchover waits, so new slots are copied at once. */
+    bool wants_size;         /* A member waits to hear pg_space.size. */
+    uint32_t repositories;   /* Other members have backups in these; bit 2 stands for repo2. ... */
+    bool knows_repositories; /* ... They use no others. */
     /* The slot names of the members that never stream from this server, itself among them. */
     uint32_t slotless_count;
     char slotless[PG_STANDBYS_MAX][PG_NAME_SIZE];

@@ -63,17 +63,45 @@ void backup_print_wal_command(
     text_addf(&text, " %s", words);
 }
 
-/* flock(1) would create a file that it opens itself. If it fails, WAL is still archived. */
-void backup_print_push_command(
-    const struct conf_backup *backup, const char *data_dir, bool locks,
+/* A user ends the demand with offsite_every=0, or by removing the repository from all nodes. A
+ * member that has not told its repositories yet is taken to have the usual one. */
+uint32_t backup_find_required(
+    const struct conf_backup *backup, const struct backup_repositories *known)
+{
+    if (backup->offsite_every_ms == 0) {
+        return 0;
+    }
+    return (known->own | known->others) == 0 && !known->knows_others ? REPOS_BIT(2) : known->others;
+}
+
+/* flock(1) would create a file that it opens itself. If it fails, WAL is still archived. `help`
+ * reads only pgBackRest's file, and refuses a repository that is not in it. */
+static void print_push(
+    const struct conf_backup *backup, const char *data_dir, bool locks, uint32_t required,
     char command[BACKUP_COMMAND_SIZE])
 {
     struct text text;
 
     text_init(&text, command, BACKUP_COMMAND_SIZE);
-    text_add(&text, locks ? "(flock 9; exec " : "");
+    text_add(&text, locks ? "(flock 9; " : "");
+    for (unsigned number = 2; number <= BACKUPS_REPOSITORIES; number++) {
+        if ((required & REPOS_BIT(number)) != 0) {
+            add_program(&text, backup, NULL);
+            text_addf(&text, " --repo=%u help info >/dev/null && ", number);
+        }
+    }
+    text_add(&text, locks ? "exec " : "");
     add_program(&text, backup, data_dir);
     text_addf(&text, " %s%s", BACKUP_PUSH, locks ? ") 9<%p" : "");
+}
+
+void backup_print_push_command(
+    const struct conf_backup *backup, const char *data_dir, const struct backup_repositories *known,
+    char command[BACKUP_COMMAND_SIZE])
+{
+    const uint32_t required = backup_find_required(backup, known);
+
+    print_push(backup, data_dir, (known->own | required) != 0, required, command);
 }
 
 bool backup_is_push_command(
@@ -84,6 +112,11 @@ bool backup_is_push_command(
     if (backup->stanza == NULL) {
         return false;
     }
-    backup_print_push_command(backup, data_dir, locks, own);
-    return text_equal(command, own);
+    for (uint32_t required = 0; required <= (locks ? REPOS_ALL : 0); required += REPOS_BIT(2)) {
+        print_push(backup, data_dir, locks, required, own);
+        if (text_equal(command, own)) {
+            return true;
+        }
+    }
+    return false;
 }

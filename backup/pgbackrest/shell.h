@@ -25,12 +25,24 @@ void backup_print_wal_command(
     const struct conf_backup *backup, const char *data_dir, const char *words,
     char command[BACKUP_COMMAND_SIZE]);
 
-/* Prints the archive_command of auto_backup. With `locks` it holds a lock on the file meanwhile. */
+/* What a node knows of the cluster's repositories, as sets of backup/repos.h. Begin with zeros. */
+struct backup_repositories {
+    uint32_t own;    /* Those of its pgbackrest.conf if there are several, or else 0. */
+    uint32_t others; /* See pg_slots.repositories. */
+    bool knows_others;
+};
+
+/* The further repositories that must get each segment, even if the file here lacks them. */
+uint32_t backup_find_required(
+    const struct conf_backup *backup, const struct backup_repositories *known);
+
+/* Prints the archive_command of auto_backup. With several repositories it holds a lock on the file
+ * meanwhile. It fails while pgbackrest.conf lacks a required one, so the WAL waits for that. */
 void backup_print_push_command(
-    const struct conf_backup *backup, const char *data_dir, bool locks,
+    const struct conf_backup *backup, const char *data_dir, const struct backup_repositories *known,
     char command[BACKUP_COMMAND_SIZE]);
 
-/* True if that gives this command. */
+/* True if that can give this command. `locks` says which of its two forms is meant. */
 bool backup_is_push_command(
     const struct conf_backup *backup, const char *data_dir, bool locks, const char *command);
 

@@ -6,12 +6,11 @@
 
 #include "backup/schedule/state.h"
 #include "base/time.h"
-#include "conf/backup.h"
 
 #define LOOK_MS       600000  /* An object store bills each request. */
 #define LISTING_BYTES 1400000 /* So much, or about 10,000 segments, puts a look off once more. */
 #define REFUSED_MS    5000    /* The pause while a directory refuses each look. */
-#define TEST_IS_FALSE 1
+#define UNMARKED_MS   60000   /* The longest one while another repository lacks its mark. */
 
 enum backups_owner schedule_owner(
     const struct schedule *schedule, const struct schedule_facts *facts)
@@ -41,7 +40,10 @@ uint64_t schedule_next_look_ms(const struct schedule *schedule, const struct sch
         return look->ended_ms + schedule_in_step(facts, REFUSED_MS);
     }
     if (look->poor_count > 0) {
-        pause_ms = schedule_back_off(look->poor_count, LOOK_MS);
+        const bool is_unmarked =
+            look->failure[0] != '\0' && look->trouble == FINDING_BACKUP_NOT_MOUNTED;
+
+        pause_ms = schedule_back_off(look->poor_count, is_unmarked ? UNMARKED_MS : LOOK_MS);
     }
     return look->ended_ms + schedule_in_step(facts, factor * pause_ms);
 }
@@ -76,15 +78,6 @@ static void find_rights(const struct schedule_turn *turn)
     schedule_begin(turn, SCHEDULE_FIND_RIGHTS);
 }
 
-static void find_mark(const struct schedule_turn *turn)
-{
-    const struct conf_backup *conf = turn->facts->conf;
-
-    backups_call_init(&turn->update->call, "test -d");
-    backups_call_add(&turn->update->call, "%s/" BACKUP_MARKS "/%s", conf->directory, conf->stanza);
-    schedule_begin(turn, SCHEDULE_FIND_MARK);
-}
-
 static void ask_info(const struct schedule_turn *turn)
 {
     backups_call_info(&turn->update->call, turn->facts->conf);
@@ -103,6 +96,7 @@ void schedule_begin_look(const struct schedule_turn *turn)
 {
     turn->schedule->look.is_current = true;
     turn->schedule->look.begun_ms = turn->facts->now_ms;
+    turn->schedule->look.mark = SCHEDULE_MARK_UNKNOWN;
     if (turn->facts->conf->directory != NULL) {
         find_directory(turn);
     } else {
@@ -120,7 +114,7 @@ static enum finding_code find_trouble(enum schedule_task task, const struct sche
     if (task == SCHEDULE_INFO && result->exit_code == BACKUPS_EXIT_NOT_STARTED) {
         return FINDING_BACKUP_PROGRAM_MISSING;
     }
-    if (task == SCHEDULE_INFO || result->exit_code != TEST_IS_FALSE) {
+    if (task == SCHEDULE_INFO || result->exit_code != SCHEDULE_TEST_IS_FALSE) {
         return FINDING_BACKUP_REPOSITORY_FAILS;
     }
     if (task == SCHEDULE_FIND_DIRECTORY) {
@@ -252,6 +246,19 @@ static void take_info(const struct schedule_turn *turn, const struct schedule_re
     schedule_end_look(turn);
 }
 
+static void judge_info(const struct schedule_turn *turn, const struct schedule_result *result)
+{
+    static const struct schedule_result unmarked = {
+        .failure = "it has no mark", .exit_code = SCHEDULE_TEST_IS_FALSE};
+    const enum schedule_verdict verdict = schedule_judge_mark(turn, result->backups);
+
+    if (verdict == SCHEDULE_ACCEPTS) {
+        take_info(turn, result);
+    } else if (verdict == SCHEDULE_REFUSES) {
+        fail(turn, SCHEDULE_FIND_MARK, &unmarked);
+    }
+}
+
 void schedule_continue_look(
     const struct schedule_turn *turn, enum schedule_task task, const struct schedule_result *result)
 {
@@ -259,15 +266,17 @@ void schedule_continue_look(
 
     if (task == SCHEDULE_FIND_OWNER) {
         look->has_other_owner = backups_find_other_owner(result->output, &look->uids);
+    } else if (
+        (task == SCHEDULE_FIND_MARK || task == SCHEDULE_MAKE_MARK) &&
+        schedule_take_mark(turn, task, result)) {
+        ask_info(turn);
     } else if (result->failure[0] != '\0') {
         fail(turn, task, result);
     } else if (task == SCHEDULE_INFO) {
-        take_info(turn, result);
+        judge_info(turn, result);
     } else if (task == SCHEDULE_FIND_DIRECTORY) {
         find_rights(turn);
-    } else if (task == SCHEDULE_FIND_RIGHTS && turn->facts->conf->require_mark) {
-        find_mark(turn);
     } else {
-        ask_info(turn);
+        schedule_find_mark(turn);
     }
 }

@@ -78,14 +78,14 @@ static bool is_backup_due(const struct schedule *schedule, const struct schedule
            is_repeat_due(schedule, facts) || schedule_find_need(schedule) == BACKUPS_NEED_ANY;
 }
 
-/* Only repo1 has a mark. Elsewhere a new stanza could end up in the mount point of a lost volume.
- * The command that turns backups on there has seen the stanza, so that key is a memory of it. */
+/* The mark of a further repository is its stanza, which `backup enable repo2` creates. The daemon
+ * creates it only with the first backup, because later it could be a mount point. */
 bool schedule_has_lost_stanza(const struct schedule *schedule, const struct schedule_facts *facts)
 {
     const struct schedule_look *look = &schedule->look;
 
     return facts->conf->other_repo != 0 && look->seen_wall_ms != 0 && !look->found.has_stanza &&
-           (look->has_seen_stanza || (!facts->conf->only_archives && !facts->is_new));
+           (look->has_seen_stanza || !facts->is_new);
 }
 
 enum schedule_task schedule_find_missing(

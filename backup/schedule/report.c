@@ -48,7 +48,9 @@ static void collect_repository(
         backups_public_reason(look->failure, reason, sizeof reason);
         findings_add(found, FINDING_BACKUP_REPOSITORY_FAILS, reason, look->failure);
     } else if (look->failure[0] != '\0') {
-        findings_add(found, look->trouble, conf->directory, conf->stanza);
+        findings_add(
+            found, look->trouble, conf->directory != NULL ? conf->directory : "repo1",
+            conf->stanza);
     } else if (schedule_has_lost_stanza(schedule, facts)) {
         text_print(
             reason, sizeof reason,

@@ -309,24 +309,39 @@ static void collect_ciphers(const struct pg_backups *shown, struct findings *fou
     }
 }
 
-void repositories_report(
+static void collect_missing(
+    const struct repositories *all, const struct schedule_facts *facts, struct findings *found)
+{
+    const uint32_t missing = facts->required & ~all->search.further;
+    char reason[FINDING_SENTENCE_SIZE];
+
+    for (unsigned number = 2; number <= BACKUPS_REPOSITORIES; number++) {
+        if ((missing & REPOS_BIT(number)) != 0) {
+            text_print(
+                reason, sizeof reason,
+                "pgbackrest.conf here does not define repo%u, so WAL accumulates while this node "
+                "is the primary; add it to that file, or to retire it, remove it on all nodes or "
+                "run `" CTL_NAME " edit-config -s auto_backup.offsite_every=0`",
+                number);
+            findings_add(found, FINDING_BACKUP_REPOSITORY_FAILS, reason, "");
+            return;
+        }
+    }
+    if (misses_further(all, facts)) {
+        findings_add(
+            found, FINDING_BACKUP_REPOSITORY_FAILS,
+            "auto_backup.offsite_every is set, but pgbackrest.conf here defines no second "
+            "repository, so the off-site copy gets no WAL and no backups while this node is "
+            "the primary; add the repository to that file, or to retire it, run `" CTL_NAME
+            " edit-config -s auto_backup.offsite_every=0`",
+            "");
+    }
+}
+
+static void report_several(
     const struct repositories *all, const struct schedule_facts *facts, struct pg_backups *shown,
     struct findings *found)
 {
-    if (repositories_several(all) == 0 || facts->conf->stanza == NULL) {
-        schedule_report(repositories_schedule(all, 1), facts, shown, found);
-        if (misses_further(all, facts) &&
-            !findings_find(found, FINDING_BACKUP_PROGRAM_MISSING, NULL)) {
-            findings_add(
-                found, FINDING_BACKUP_REPOSITORY_FAILS,
-                "auto_backup.offsite_every is set, but pgbackrest.conf here defines no second "
-                "repository, so the off-site copy gets no WAL and no backups while this node is "
-                "the primary; add the repository to that file, or to retire it, run `" CTL_NAME
-                " edit-config -s auto_backup.offsite_every=0`",
-                "");
-        }
-        return;
-    }
     for (uint32_t number = 1; number <= BACKUPS_REPOSITORIES; number++) {
         if (exists(all, number)) {
             report_one(all, number, facts, shown, found);
@@ -334,5 +349,23 @@ void repositories_report(
     }
     if (facts->is_primary) {
         collect_ciphers(shown, found);
+    }
+}
+
+void repositories_report(
+    const struct repositories *all, const struct schedule_facts *facts, struct pg_backups *shown,
+    struct findings *found)
+{
+    if (repositories_several(all) == 0 || facts->conf->stanza == NULL) {
+        schedule_report(repositories_schedule(all, 1), facts, shown, found);
+    } else {
+        report_several(all, facts, shown, found);
+    }
+    if (!all->search.is_known) {
+        shown->looked_wall_ms = 0; /* With a time, other nodes take the list to be complete. */
+    } else if (
+        facts->conf->stanza != NULL &&
+        !findings_find(found, FINDING_BACKUP_PROGRAM_MISSING, NULL)) {
+        collect_missing(all, facts, found);
     }
 }

@@ -205,6 +205,7 @@ static void end_task(
     case SCHEDULE_FIND_DIRECTORY:
     case SCHEDULE_FIND_RIGHTS:
     case SCHEDULE_FIND_MARK:
+    case SCHEDULE_MAKE_MARK:
     case SCHEDULE_INFO:
     case SCHEDULE_FIND_OWNER:
         schedule_continue_look(turn, task, result);

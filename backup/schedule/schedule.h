@@ -23,6 +23,7 @@ enum schedule_task {
     SCHEDULE_FIND_DIRECTORY,
     SCHEDULE_FIND_RIGHTS,
     SCHEDULE_FIND_MARK,
+    SCHEDULE_MAKE_MARK,
     SCHEDULE_INFO,
     SCHEDULE_FIND_OWNER, /* Only after a refusal. */
     /* The survey, with which a primary's look ends. */
@@ -79,6 +80,7 @@ struct schedule_facts {
     const struct schedule_answer *answer; /* NULL: there is none on this timeline yet. */
     bool met_file_copy;  /* A database was created or moved during the daemon's last backup. */
     uint32_t gap_spares; /* This set of repositories has the WAL of `gap` all the same. */
+    uint32_t required;   /* See backup_find_required(). */
 
     /* repositories.h sets these. */
     bool is_new;     /* repo1 is known to have no backup yet. */

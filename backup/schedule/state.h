@@ -16,6 +16,8 @@
 #define SURVEY_ANSWERS_MAX  64
 #define SURVEY_SEGMENTS_MAX 64 /* A window ends at its backup if so many have no commit. */
 
+#define SCHEDULE_TEST_IS_FALSE 1 /* The exit status of test(1). */
+
 /* The task that runs, unless it is the verification. */
 struct schedule_running {
     enum schedule_task task;
@@ -51,8 +53,13 @@ struct schedule_look {
     struct backups_uids uids;
     char warning[PG_TEXT_SIZE];   /* What pgBackRest has said of its file. */
     struct backups_note verified; /* A result that the next look takes. */
-    bool has_seen_stanza;         /* In any look. */
-    bool has_new_notes;           /* The repository lacks those of `found`. */
+    enum schedule_mark {
+        SCHEDULE_MARK_UNKNOWN,
+        SCHEDULE_MARK_MISSING,
+        SCHEDULE_MARK_FOUND,
+    } mark;               /* As far as the look that runs has got. */
+    bool has_seen_stanza; /* In any look. */
+    bool has_new_notes;   /* The repository lacks those of `found`. */
 };
 
 /* What a survey had to ask for a plan. */
@@ -220,6 +227,23 @@ void schedule_continue_look(
 void schedule_end_look(const struct schedule_turn *turn);
 enum backups_owner schedule_owner(
     const struct schedule *schedule, const struct schedule_facts *facts);
+
+/* --- mark.c --- */
+
+enum schedule_verdict {
+    SCHEDULE_ACCEPTS,
+    SCHEDULE_REFUSES,
+    SCHEDULE_ASKS, /* It has begun a task, after which the look reads the backups again. */
+};
+
+void schedule_find_mark(const struct schedule_turn *turn);
+/* Takes the end of either task about the mark. False if the look has failed. */
+MUST_CHECK bool schedule_take_mark(
+    const struct schedule_turn *turn, enum schedule_task task,
+    const struct schedule_result *result);
+/* Whether the repository that has `found` may be used. */
+enum schedule_verdict schedule_judge_mark(
+    const struct schedule_turn *turn, const struct backups *found);
 
 /* --- survey.c --- */
 

@@ -24,6 +24,7 @@ static const struct {
     [SCHEDULE_FIND_DIRECTORY] = {"info",           COMMAND_MS,    false, true },
     [SCHEDULE_FIND_RIGHTS] = {"info",           COMMAND_MS,    false, true },
     [SCHEDULE_FIND_MARK] = {"info",           COMMAND_MS,    false, true },
+    [SCHEDULE_MAKE_MARK] = {"info",           COMMAND_MS,    false, true },
     [SCHEDULE_INFO] = {"info",           COMMAND_MS,    false, true },
     [SCHEDULE_FIND_OWNER] = {"info",           COMMAND_MS,    false, true },
     [SCHEDULE_PROGRAM] = {SURVEY,           COMMAND_MS,    true,  true },

@@ -222,7 +222,6 @@ static int keep_own_archive(struct ctl *ctl, struct node *wanted)
     static const char *const keys[] = {
         "auto_backup.stanza",
         "auto_backup.directory",
-        "auto_backup.require_mark",
         "auto_backup.upgraded_from",
         "postgresql.parameters.archive_command",
         "postgresql.recovery_conf.restore_command",

@@ -44,7 +44,6 @@ struct node *backup_access_section(struct tree *tree, const struct conf_backup *
     tree_put(tree, section, "stanza", tree_string(tree, backup->stanza));
     if (backup->directory != NULL) {
         tree_put(tree, section, "directory", tree_string(tree, backup->directory));
-        tree_put(tree, section, "require_mark", tree_scalar(tree, NODE_BOOL, "true"));
     }
     return section;
 }

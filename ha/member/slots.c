@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "ha/member/member.h"
+#include "ha/repositories.h"
 #include "ha/wal_loss.h"
 #include "pgfiles/position.h"
 
@@ -141,7 +142,8 @@ static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
         a->primary == b->primary && a->is_primary_away == b->is_primary_away &&
         a->needs_no_copies == b->needs_no_copies && a->failover_slots == b->failover_slots &&
         a->needs_feedback == b->needs_feedback && a->is_change_due == b->is_change_due &&
-        a->wants_size == b->wants_size && a->slotless_count == b->slotless_count;
+        a->wants_size == b->wants_size && a->slotless_count == b->slotless_count &&
+        a->repositories == b->repositories && a->knows_repositories == b->knows_repositories;
 
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
@@ -181,6 +183,7 @@ void slots_tick(struct ha *ha)
         primary != NULL && primary->failover_slots != 0 && !primary->slots_spare_feedback;
     slots.is_change_due = request_is_due(ha);
     slots.wants_size = space_is_size_wanted(ha);
+    ha_find_repositories(ha, &slots);
     if (primary != NULL && !ha->settings.nofailover) {
         list_permanent(primary->permanent_slots, &slots);
     }

@@ -19,7 +19,7 @@ static void end_task(enum schedule_task task, struct schedule_result result)
 {
     const struct schedule_event event = {.kind = SCHEDULE_ENDED, .task = task, .result = &result};
 
-    result.output = "";
+    result.output = result.output != NULL ? result.output : "";
     result.errors = "";
     if (task != SCHEDULE_VERIFY) {
         schedule.running.task = task;
@@ -79,6 +79,7 @@ static int begin_with_a_backup(void **state)
     memset(&schedule, 0, sizeof schedule);
     schedule.place = backups_place(&conf);
     schedule.node.primary_ms = 1;
+    schedule.look.mark = SCHEDULE_MARK_FOUND;
     schedule.survey.program = (struct backups_program){.annotates = true, .expires = true};
     repository = (struct backups){.has_stanza = true, .system_id = 7};
     back_up_by_hand(true);
@@ -188,8 +189,87 @@ static void test_a_directory_that_refuses_is_asked_again_within_seconds(void **s
     (void)state;
     assert_int_equal(pause_after_many_failures(SCHEDULE_FIND_DIRECTORY, "status 1"), 5000);
     assert_int_equal(pause_after_many_failures(SCHEDULE_FIND_RIGHTS, "status 1"), 5000);
-    assert_int_equal(pause_after_many_failures(SCHEDULE_FIND_MARK, "status 1"), 5000);
     assert_int_equal(pause_after_many_failures(SCHEDULE_INFO, "Permission denied"), 5000);
+}
+
+static bool has_made_mark;
+
+/* A whole look of a new daemon, up to its survey. True if it has accepted the repository. */
+static bool accepts(const struct backups *found, bool has_mark)
+{
+    const struct schedule_turn turn = {.schedule = &schedule, .facts = &facts, .update = &update};
+
+    schedule.place = backups_place(&conf);
+    schedule.look = (struct schedule_look){.is_current = false};
+    schedule.running.task = update.task = SCHEDULE_NOTHING;
+    has_made_mark = false;
+    schedule_begin_look(&turn);
+    for (int i = 0; i < 10 && update.task != SCHEDULE_NOTHING && update.task <= SCHEDULE_INFO;
+         i++) {
+        const bool is_false =
+            update.task == SCHEDULE_FIND_MARK && !has_mark && conf.directory != NULL;
+
+        has_made_mark |= update.task == SCHEDULE_MAKE_MARK;
+        end_task(
+            update.task, (struct schedule_result){
+                             .failure = is_false ? "status 1" : "",
+                             .exit_code = is_false,
+                             .output = has_mark ? "n1\n" : "",
+                             .backups = found});
+    }
+    assert_true(
+        schedule.look.failure[0] == '\0' || schedule.look.trouble == FINDING_BACKUP_NOT_MOUNTED);
+    schedule.running.task = SCHEDULE_NOTHING;
+    return schedule.look.failure[0] == '\0';
+}
+
+static const struct backups nothing;
+static const struct backups empty_stanza = {.has_stanza = true, .system_id = 7};
+
+static void test_a_directory_needs_its_mark_unless_it_has_our_backups(void **state)
+{
+    (void)state;
+    facts.timeline = 2;
+    assert_false(accepts(&nothing, false));
+    assert_int_equal(schedule_wake_ms(&schedule, &facts), facts.now_ms + 5000);
+    assert_false(accepts(&empty_stanza, false));
+    assert_true(accepts(&nothing, true) && !has_made_mark);
+    assert_true(accepts(&repository, false) && has_made_mark);
+    repository.system_id = 8;
+    assert_true(accepts(&repository, false) && !has_made_mark);
+}
+
+static void test_a_repository_of_the_file_needs_its_mark_or_its_stanza(void **state)
+{
+    (void)state;
+    facts.timeline = 2;
+    conf.directory = NULL;
+    assert_false(accepts(&nothing, false));
+    assert_true(accepts(&nothing, true));
+    assert_true(accepts(&repository, false) && !has_made_mark);
+}
+
+static void test_only_the_first_primary_of_a_new_cluster_marks_an_empty_directory(void **state)
+{
+    (void)state;
+    facts.written_lsn = 9 * (uint64_t)facts.segment_bytes;
+    facts.unarchived = (struct pg_position){1, facts.segment_bytes};
+    assert_true(accepts(&nothing, false) && has_made_mark);
+    facts.is_primary = false;
+    assert_true(accepts(&nothing, false) && !has_made_mark);
+    facts.is_primary = true;
+    facts.unarchived.lsn += facts.segment_bytes;
+    assert_false(accepts(&nothing, false));
+}
+
+static void test_a_further_repository_gets_a_stanza_only_with_the_first_backup(void **state)
+{
+    (void)state;
+    conf = repos_conf(&conf, 2);
+    assert_true(accepts(&nothing, false));
+    assert_int_equal(schedule_find_missing(&schedule, &facts), SCHEDULE_NOTHING);
+    facts.is_new = true;
+    assert_int_equal(schedule_find_missing(&schedule, &facts), SCHEDULE_CREATE);
 }
 
 static void test_an_object_store_is_asked_again_when_it_takes_wal(void **state)
@@ -242,6 +322,10 @@ int main(void)
         TEST(test_a_verification_by_hand_ends_the_warning_of_a_failed_one),
         TEST(test_a_note_that_has_arrived_ends_the_warning_of_its_annotate),
         TEST(test_a_directory_that_refuses_is_asked_again_within_seconds),
+        TEST(test_a_directory_needs_its_mark_unless_it_has_our_backups),
+        TEST(test_a_repository_of_the_file_needs_its_mark_or_its_stanza),
+        TEST(test_only_the_first_primary_of_a_new_cluster_marks_an_empty_directory),
+        TEST(test_a_further_repository_gets_a_stanza_only_with_the_first_backup),
         TEST(test_an_object_store_is_asked_again_when_it_takes_wal),
         TEST(test_a_backup_that_met_a_file_copy_is_repeated_once),
     };

@@ -94,6 +94,50 @@ static void test_odd_paths_pass_the_shell_and_postgresql_unchanged(void **state)
                  "--pg1-path='/it'\\''s' archive-push %p");
 }
 
+static void test_the_key_that_asked_for_the_mark_still_loads(void **state)
+{
+    (void)state;
+    read_with("auto_backup.require_mark", "true");
+    assert_int_equal(problems.count, 0);
+    assert_non_null(dynamic.backup.stanza);
+}
+
+static void test_wal_waits_only_for_repositories_that_other_members_may_use(void **state)
+{
+    static const struct {
+        const char *every;
+        struct backup_repositories known;
+        uint32_t required;
+    } cases[] = {
+        {"24h", {.knows_others = false},                 REPOS_BIT(2)               },
+        {"24h", {.knows_others = true},                  0                          },
+        {"24h", {.own = REPOS_BIT(1) | REPOS_BIT(3)},    0                          },
+        {"24h", {.others = REPOS_BIT(3) | REPOS_BIT(4)}, REPOS_BIT(3) | REPOS_BIT(4)},
+        {"0",   {.others = REPOS_BIT(2)},                0                          },
+    };
+    char command[BACKUP_COMMAND_SIZE];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const bool locks = (cases[i].required | cases[i].known.own) != 0;
+
+        read_with("auto_backup.offsite_every", cases[i].every);
+        assert_int_equal(backup_find_required(&dynamic.backup, &cases[i].known), cases[i].required);
+        backup_print_push_command(&dynamic.backup, "/data", &cases[i].known, command);
+        assert_int_equal(strstr(command, "--repo=") != NULL, cases[i].required != 0);
+        assert_true(backup_is_push_command(&dynamic.backup, "/data", locks, command));
+        assert_false(backup_is_push_command(&dynamic.backup, "/data", !locks, command));
+    }
+}
+
+static void test_only_the_default_of_an_error_for_damaged_pages_is_overridden(void **state)
+{
+    (void)state;
+    assert_true(backups_refuses_bad_pages("disabled.\n\ndefault: y\n"));
+    assert_false(backups_refuses_bad_pages("disabled.\n\ncurrent: true\ndefault: y\n"));
+    assert_false(backups_refuses_bad_pages(""));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +145,9 @@ int main(void)
         cmocka_unit_test(test_a_section_backup_stays_the_users_own),
         cmocka_unit_test(test_a_wrong_value_is_an_error_and_turns_backups_off),
         cmocka_unit_test(test_odd_paths_pass_the_shell_and_postgresql_unchanged),
+        cmocka_unit_test(test_the_key_that_asked_for_the_mark_still_loads),
+        cmocka_unit_test(test_wal_waits_only_for_repositories_that_other_members_may_use),
+        cmocka_unit_test(test_only_the_default_of_an_error_for_damaged_pages_is_overridden),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -104,7 +104,6 @@ void people_set_up(void)
         .every_ms = DAY,
         .at_ms = 2 * HOUR,
         .full_every_ms = 7 * DAY,
-        .require_mark = true,
         .verify = true,
         .fast = true,
         .allow_gap = true,

@@ -71,7 +71,7 @@ void archive_run_push(struct archive_work *work)
     }
     if (work->task.is_own_command) {
         backup_print_push_command(
-            &local->dynamic.backup, local->files.data_dir, local->conf_files->locks_wal, own);
+            &local->dynamic.backup, local->files.data_dir, &local->conf_files->repositories, own);
         command = own;
     }
     if (work->task.push == ARCHIVE_PUSH_MARKED) {
@@ -224,13 +224,16 @@ static void on_async(void *owner, const struct run_result *run)
 void archive_run_relay(struct archive_work *work)
 {
     static const struct run_events events = {.done = on_async};
+    const uint32_t target = REPOS_BIT(work->task.repository);
     struct backups_call call;
     struct conf_backup conf;
 
     if (!find_target(work, &conf)) {
         return;
     }
-    if ((work->local->archiving->plain_repositories & REPOS_BIT(work->task.repository)) != 0) {
+    if (((work->local->conf_files->repositories.own | REPOS_BIT(1)) & target) == 0) {
+        archive_fail_work(work, "pgbackrest.conf on this node does not define it");
+    } else if ((work->local->archiving->plain_repositories & target) != 0) {
         relay(work, &conf);
     } else {
         backups_call_option(&call, &conf, "archive-push", "archive-async");

@@ -1,5 +1,6 @@
 #include "pgctl/local/archive/runner_uv.h"
 
+#include "backup/repos.h"
 #include "base/act.h"
 #include "base/assert.h"
 #include "base/clock_sys.h"
@@ -75,6 +76,15 @@ static bool has_settled_files(const struct local *local)
            !(local->busy && local->action.kind == PG_ACTION_REWIND);
 }
 
+/* One that pgbackrest.conf lacks here is like one that is unreachable. */
+static uint32_t find_repositories(const struct local *local)
+{
+    const struct backup_repositories *known = &local->conf_files->repositories;
+    const uint32_t set = known->own | backup_find_required(&local->dynamic.backup, known);
+
+    return set == 0 ? 0 : set | REPOS_BIT(1);
+}
+
 static struct archive_facts find_facts(const struct local *local)
 {
     const struct conf_dynamic *dynamic = &local->dynamic;
@@ -105,7 +115,7 @@ static struct archive_facts find_facts(const struct local *local)
         .has_settled_files = has_settled_files(local),
 
         .keep_bytes = (uint64_t)pgparams_wal_keep_bytes(local->conf_files->dynamic_parameters),
-        .repositories = local->archiving->repositories,
+        .repositories = find_repositories(local),
         .has_auto_backup = dynamic->backup.stanza != NULL,
         .are_backups_off = dynamic->backup.stanza == NULL &&
                            tree_get(dynamic->root, BACKUP_SECTION ".stanza") == NULL,
@@ -306,6 +316,15 @@ void archive_on_server_gone(struct local *local)
 
 void archive_on_news(struct local *local, const struct pg_slots *slots)
 {
+    struct backup_repositories known = local->conf_files->repositories;
+
+    /* A member whose daemon has just started says less than it did before. */
+    if (slots->knows_repositories || local->dynamic.backup.offsite_every_ms == 0) {
+        known.others = 0;
+    }
+    known.others |= slots->repositories;
+    known.knows_others = slots->knows_repositories;
+    archive_take_repositories(local, known);
     (void)step(
         local, (struct archive_event){
                    .kind = ARCHIVE_NEWS,
@@ -385,11 +404,11 @@ uint32_t archive_find_gap_spares(const struct local *local)
 
 void archive_set_repositories(struct local *local, uint32_t several, uint32_t plain)
 {
+    struct backup_repositories known = local->conf_files->repositories;
+
     local->archiving->plain_repositories = plain;
-    local->archiving->repositories = several;
-    if (local->conf_files->locks_wal != (several != 0)) {
-        archive_set_lock(local, several != 0);
-    }
+    known.own = several;
+    archive_take_repositories(local, known);
 }
 
 void archive_lend_topic(struct local *local, bool is_lent)

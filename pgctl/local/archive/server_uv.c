@@ -304,9 +304,9 @@ void archive_run_keep(struct archive_work *work)
     }
 }
 
-/* --- The lock of ARCHIVE_RELAY --- */
+/* --- Several repositories --- */
 
-static void after_lock_files(struct local *local, struct job *job)
+static void after_command_files(struct local *local, struct job *job)
 {
     if (job->status == STATUS_OK) {
         local_signal_reload(local);
@@ -315,11 +315,19 @@ static void after_lock_files(struct local *local, struct job *job)
     }
 }
 
-void archive_set_lock(struct local *local, bool locks)
+void archive_take_repositories(struct local *local, struct backup_repositories known)
 {
-    local->conf_files->locks_wal = locks;
+    const struct conf_backup *backup = &local->dynamic.backup;
+    const struct backup_repositories before = local->conf_files->repositories;
+    const uint32_t required = backup_find_required(backup, &known);
+
+    local->conf_files->repositories = known;
+    if (required == backup_find_required(backup, &before) &&
+        (required != 0 || (known.own == 0) == (before.own == 0))) {
+        return;
+    }
     if (local->status.server_pid != 0 && local->facts.data == PG_DATA_VALID && !local->closing &&
         !watch_is_recovered_by_hand(local)) {
-        local_write_files(local, after_lock_files);
+        local_write_files(local, after_command_files);
     }
 }

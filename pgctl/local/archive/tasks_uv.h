@@ -6,6 +6,7 @@
 #define PGBATON_PGCTL_LOCAL_ARCHIVE_TASKS_UV_H
 
 #include "backup/archive/state.h"
+#include "backup/pgbackrest/shell.h"
 #include "pgctl/local/local_impl_uv.h"
 
 /* A task that runs. It is the owner of its query or program. */
@@ -22,7 +23,6 @@ struct archiving {
     struct archive core;
     struct archive_work works[ARCHIVE_LANES];
     char command[RUN_STRINGS_SIZE]; /* The last archive_command that was not empty. */
-    uint32_t repositories;
     uint32_t plain_repositories;
     bool awaits_stanza;
     bool is_topic_lent;
@@ -51,7 +51,8 @@ archive_run archive_run_switch;
 archive_run archive_run_pause; /* PAUSE_ARCHIVER and RESUME_ARCHIVER */
 archive_run archive_run_keep;
 /* Gives archive_command the form with the lock, or the plain one. */
-void archive_set_lock(struct local *local, bool locks);
+/* Writes archive_command again if this changes it. */
+void archive_take_repositories(struct local *local, struct backup_repositories known);
 
 /* --- files_uv.c --- */
 

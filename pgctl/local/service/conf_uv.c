@@ -884,7 +884,7 @@ static void add_archive(const struct local *local, struct text *out)
     char command[BACKUP_COMMAND_SIZE];
 
     backup_print_push_command(
-        &local->dynamic.backup, local->files.data_dir, local->conf_files->locks_wal, command);
+        &local->dynamic.backup, local->files.data_dir, &local->conf_files->repositories, command);
     settings_add(out, "archive_mode", "on");
     settings_add(out, "archive_command", command);
     /* Each switch sends the replicas the rest of a segment, so it is not done more often. */

@@ -4,6 +4,7 @@
 #ifndef PGBATON_PGCTL_LOCAL_SERVICE_CONF_UV_H
 #define PGBATON_PGCTL_LOCAL_SERVICE_CONF_UV_H
 
+#include "backup/pgbackrest/shell.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/local_impl_uv.h"
 
@@ -32,7 +33,7 @@ struct conf_files {
     char conninfo[LOCAL_CONNINFO_SIZE]; /* ... with this primary_conninfo. */
     bool needs_reload;                  /* edits_reload() was called since edits_uv.c last asked. */
     bool pauses_archiver;               /* archive_command is empty; see backup/archive/stop.c. */
-    bool locks_wal;                     /* It takes a lock; see backup/archive/relay.c. */
+    struct backup_repositories repositories; /* It depends on these. */
     uint64_t sparse_ms;      /* Since then a standby has wal_init_zero off; 0: it has not. ... */
     bool awaits_stop;        /* ... It is for the stop of its primary; see new_segment_uv.h. */
     uint32_t slot_lines_crc; /* See local_lacks_slot_lines(). */

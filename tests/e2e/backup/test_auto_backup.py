@@ -91,7 +91,7 @@ def test_backups_are_turned_on_without_a_restart(lab, repository):
     assert "run the same command on n3." in said[1]
     assert "Success" in said[2] and "restart --pending" in said[2]
     assert section(lab) == {"stanza": "demo", "directory": str(repository.path), "keep": 2,
-                            "keep_days": 7, "require_mark": True, "verify": True, "fast": True}
+                            "keep_days": 7, "verify": True, "fast": True}
     lab.wait_for(lambda: repository.info()["db"], "the stanza")
     lab.wait_for(lambda: all("pending_restart" in member for member in lab.members().values()),
                  "a restart that is pending")
@@ -184,7 +184,7 @@ def test_the_stanza_of_another_cluster_is_left_alone(lab, repository):
               "--log-level-file=off", "--no-online", "stanza-create")
     assert "belongs to another cluster" in refusal(lab, "enable", str(other.path))
     before = other.info()
-    lab.patch_config({"auto_backup": {"directory": str(other.path), "require_mark": None}})
+    lab.patch_config({"auto_backup": {"directory": str(other.path)}})
     wait_for_finding(lab, "backup_stanza_foreign", *lab.nodes)
     lab.patch_config({"auto_backup": {"directory": "/usr"}})
     wait_for_finding(lab, "backup_read_only", *lab.nodes)

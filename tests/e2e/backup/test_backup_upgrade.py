@@ -23,8 +23,7 @@ def test_the_stanza_follows_the_cluster_to_the_new_version_and_back(monkeypatch)
     with BareLab() as lab:
         repositories.equip(lab)
         repository = Repository(lab.dir / "backup", "demo")
-        section = {"stanza": "demo", "directory": str(repository.path), "keep": 5,
-                   "require_mark": False}
+        section = {"stanza": "demo", "directory": str(repository.path), "keep": 5}
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"bin_dir": str(old)},
                                   "bootstrap": {"dcs": {"auto_backup": section}}})
@@ -69,7 +68,7 @@ def test_the_cluster_knows_its_backups_if_they_were_off_for_the_upgrade(monkeypa
 
         repositories.equip(lab)
         repository = Repository(lab.dir / "backup", "demo")
-        section = {"stanza": "demo", "directory": str(repository.path), "require_mark": False}
+        section = {"stanza": "demo", "directory": str(repository.path)}
         for node in lab.nodes.values():
             node.change_settings({"postgresql": {"bin_dir": str(old)},
                                   "bootstrap": {"dcs": {"auto_backup": section}}})

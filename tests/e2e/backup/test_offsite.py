@@ -132,10 +132,17 @@ def test_a_repository_that_cannot_be_written_is_refused(lab, line, words):
     assert "offsite_every" not in lab.rest("n1", "/config")[1]["auto_backup"]
 
 
-def test_the_daemon_creates_the_stanza_and_archiving_continues(lab):
+def test_a_new_repository_stays_empty_until_it_has_a_stanza_and_then_gets_all_wal(lab):
     options(lab).write_text(f"{options(lab).read_text()}repo2-path={lab.offsite.path}\n"
                             f"repo2-retention-full=1\nrepo2-bundle=y\n{CIPHER}")
+    segment = switch(lab)
+    assert "backup enable repo2" in lab.wait_for(lambda: finding(lab, "backup_repository_fails"),
+                                                 "the warning")
+    assert not list(lab.offsite.path.iterdir())
+    ctl_when_unlocked(lab, "pgbackrest", "stanza-create").check_returncode()
+    look(lab)
     wait_for_segment(lab, lab.offsite, switch(lab))
+    assert lab.offsite.has(segment)
     assert "backup enable repo2" in lab.wait_for(lambda: finding(lab, "backup_other_repository"),
                                                  "the note")
     assert "repo1 stores backups and WAL unencrypted" in lab.wait_for(

@@ -161,8 +161,11 @@ def found_a_standby_cluster(lab):
     })
     settings["bootstrap"] = merge(shipped.settings_of_setup()["bootstrap"], {"dcs": {
         "standby_cluster": follow(lab, lab.nodes),
-        "auto_backup": {"stanza": FAR, "require_mark": None},
+        "auto_backup": {"stanza": FAR},
     }})
+    mark = lab.repository.path / "pgbaton" / FAR
+    mark.mkdir(exist_ok=True)
+    own_by_postgres(mark)
     for folder in (far.settings_file.parent, lab.outside(FAR, settings["raft"]["data_dir"])):
         folder.mkdir()
         own_by_postgres(folder)

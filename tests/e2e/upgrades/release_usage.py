@@ -192,7 +192,11 @@ class User:
         return run(self.lab, *begin, *words).returncode == 0
 
 
+REMOVED = {".auto_backup.require_mark: bool"}  # `backup enable` no longer stores this key.
+
+
 def differences(recorded: Answer, answer: Answer) -> list[str]:
     if answer["status"] != recorded["status"]:
         return [f"the status is {answer['status']}, and was {recorded['status']}"]
-    return [f"it lacks {fact}" for fact in recorded["facts"] if fact not in answer["facts"]]
+    return [f"it lacks {fact}" for fact in recorded["facts"]
+            if fact not in answer["facts"] and fact not in REMOVED]

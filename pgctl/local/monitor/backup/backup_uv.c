@@ -80,6 +80,7 @@ static struct schedule_facts collect_facts(const struct local *local)
         .unarchived = local->facts.unarchived,
         .gap = archive_find_gap(local),
         .gap_spares = archive_find_gap_spares(local),
+        .required = backup_find_required(&local->dynamic.backup, &local->conf_files->repositories),
         .met_file_copy = file_copy_met_backup(local),
         .answer = backup->history == NULL ? NULL : &backup->answer,
     };

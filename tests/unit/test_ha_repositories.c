@@ -1,0 +1,105 @@
+/* What a node concludes from the backup repositories of the other members. */
+#include "tests/lib/ha_lab.h"
+
+#include <string.h>
+
+#include "ha/repositories.h"
+#include "ha/request.h"
+
+#define REPO2 (1u << 2)
+#define REPO3 (1u << 3)
+
+static struct lab *lab;
+static struct cluster_request request;
+
+/* The node has a backup in each of its first `count` repositories. */
+static void define(uint64_t node, uint32_t count)
+{
+    struct pg_backups *backups = &lab_node(lab, node)->pg.facts.backups;
+
+    *backups = (struct pg_backups){.looked_wall_ms = count};
+    for (uint32_t i = 0; i < count && count > 1; i++) {
+        backups->repositories[i] =
+            (struct pg_repository){.flags = PG_REPOSITORY_EXISTS, .last_wall_ms = 1};
+    }
+    lab_run(lab, 5000);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    lab = lab_new(3);
+    lab_until(lab, lab_all_is_well, 10000);
+    for (uint64_t node = 1; node <= 3; node++) {
+        define(node, 2);
+    }
+    return 0;
+}
+
+static uint32_t check(enum cluster_request_kind kind, const char *to)
+{
+    char text[1024] = "";
+    const uint32_t code = ha_check_request(
+        lab_node(lab, 1)->ha, kind, "n1", to, NULL, 0, lab->now_ms, &request, text, sizeof text);
+
+    assert_int_equal(strstr(text, "pgbackrest.conf") != NULL, code != 0);
+    return code;
+}
+
+static struct pg_slots heard_by(uint64_t node)
+{
+    struct pg_slots slots;
+
+    ha_find_repositories(lab_node(lab, node)->ha, &slots);
+    return slots;
+}
+
+static void test_only_a_switchover_to_a_node_that_lacks_one_is_refused(void **state)
+{
+    (void)state;
+    assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL), 0);
+    assert_int_equal(request.to, 0);
+    define(2, 1);
+    assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n2"), 412);
+    assert_int_equal(check(CLUSTER_REQUEST_FAILOVER, "n2"), 0);
+    assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL), 0);
+    assert_int_equal(request.to, 3);
+    define(1, 3);
+    assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL), 412);
+}
+
+static void test_a_node_that_has_not_looked_yet_or_has_more_is_not_refused(void **state)
+{
+    (void)state;
+    define(2, 0);
+    define(3, 3);
+    assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n2"), 0);
+    assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n3"), 0);
+}
+
+static void test_a_repository_counts_until_the_last_other_member_has_retired_it(void **state)
+{
+    (void)state;
+    define(1, 3);
+    assert_int_equal(heard_by(2).repositories, REPO2 | REPO3);
+    define(1, 1);
+    assert_int_equal(heard_by(2).repositories, REPO2);
+    define(3, 1);
+    assert_int_equal(heard_by(2).repositories, 0);
+    assert_true(heard_by(2).knows_repositories);
+    define(3, 0);
+    assert_false(heard_by(2).knows_repositories);
+}
+
+#define TEST(name) cmocka_unit_test_setup(name, set_up)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_only_a_switchover_to_a_node_that_lacks_one_is_refused),
+        TEST(test_a_node_that_has_not_looked_yet_or_has_more_is_not_refused),
+        TEST(test_a_repository_counts_until_the_last_other_member_has_retired_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
