@@ -238,6 +238,13 @@ bool file_name_beside(const char *path, const char *ending, uid_t user, char *na
 enum status file_replace(
     const char *path, const void *data, size_t size, mode_t mode, struct err *err)
 {
+    return file_replace_if(path, data, size, mode, NULL, NULL, err);
+}
+
+enum status file_replace_if(
+    const char *path, const void *data, size_t size, mode_t mode,
+    bool (*is_wanted)(const char *path, const void *context), const void *context, struct err *err)
+{
     char fresh_data[PATH_MAX];
     enum status status;
 
@@ -249,6 +256,9 @@ enum status file_replace(
         return sys_err(err, "remove", fresh_data);
     }
     status = write_synced(fresh_data, data, size, mode, err);
+    if (status == STATUS_OK && is_wanted != NULL && !is_wanted(path, context)) {
+        status = ERR(err, REFUSED, "another program is writing \"%s\"", path);
+    }
     if (status == STATUS_OK && rename(fresh_data, path) == -1) {
         status = sys_err(err, "replace", path);
     }

@@ -37,6 +37,12 @@ MUST_CHECK bool file_name_beside(
 MUST_CHECK enum status file_replace(
     const char *path, const void *data, size_t size, mode_t mode, struct err *err);
 
+/* Like file_replace(), but it asks `is_wanted` just before the rename. If that says no, the status
+ * is REFUSED. */
+MUST_CHECK enum status file_replace_if(
+    const char *path, const void *data, size_t size, mode_t mode,
+    bool (*is_wanted)(const char *path, const void *context), const void *context, struct err *err);
+
 /* Like file_replace(), but does not touch a file that has exactly these bytes already. `changed`
  * may be NULL. */
 MUST_CHECK enum status file_replace_if_changed(

@@ -89,7 +89,9 @@ void told_add_lines(const struct node *cluster, const struct node *member, struc
 
         read_item(item, &one);
         has_problem |= one.level != FINDING_NOTE;
-        if (one.level != FINDING_NOTE || (is_accepted && told_is_outage(one.name))) {
+        if (one.level != FINDING_NOTE ||
+            (is_accepted ? told_is_outage(one.name)
+                         : finding_topic_of(finding_code_of(one.name)) == TOPIC_BY_HAND)) {
             text_addf(
                 out, " %s: %s [%s%s]\n", name, finding_sentence(&one, sentence, sizeof sentence),
                 one.name, is_accepted ? ", accepted" : "");
@@ -114,8 +116,10 @@ void told_add_unlike(const struct node *cluster, struct text *out)
     struct finding one;
 
     for (const struct node *at = member_first(cluster, "findings"); at != NULL; at = at->next) {
-        if (is_unlike(at) && !member_flag(at, "accepted")) {
-            read_item(at, &one);
+        read_item(at, &one);
+        /* told_add_lines() has the edits of pg_hba.conf, because they decide who can log in. */
+        if (is_unlike(at) && !member_flag(at, "accepted") &&
+            finding_topic_of(finding_code_of(one.name)) != TOPIC_BY_HAND) {
             text_addf(
                 out, " Note: %s: %s [%s]\n", member_field(at, "member"),
                 finding_sentence(&one, sentence, sizeof sentence), one.name);

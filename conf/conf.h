@@ -429,6 +429,7 @@ struct conf_dynamic {
     const struct node *ignore_slots;
     const struct node *pgbouncer_nodes; /* List of texts; NULL: nobody looks after their role. */
     const struct node *accept_findings;
+    const struct node *manual_rejects; /* See pgctl/datadir/hba_bans_sys.h. */
 };
 
 enum conf_check {

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "conf/backup.h"
 #include "conf/conf.h"
+#include "conf/hba.h"
 #include "conf/misspelt.h"
 #include "conf/pgparams.h"
 #include "conf/read.h"
@@ -290,6 +291,7 @@ void conf_dynamic_read(
     conf_read_keys(table, dynamic, tree, root, problems);
     conf_read_unknown(&table, 1, root, why_dynamic, NULL, problems);
     fill_in(dynamic, problems);
+    hba_check_bans(dynamic->manual_rejects, problems);
     if (dynamic->pause && dynamic->standby_cluster.active) {
         problem_error(
             problems, tree_get(root, "pause"),

@@ -331,6 +331,43 @@ void hba_check_form(const struct node *root, bool is_new, struct problems *probl
     }
 }
 
+#define WORD_BYTES 255 /* Each version of PostgreSQL can read a word of this length. */
+
+static bool has_only_names(struct hba_span list)
+{
+    for (struct hba_span word = hba_take_word(&list); word.length > 0;
+         word = hba_take_word(&list)) {
+        if (hba_names_file(word) || hba_word_starts_with(word, "/") || word.length > WORD_BYTES) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool hba_is_ban(const struct hba_rule *rule)
+{
+    return rule->kind == HBA_KIND_RULE && hba_rule_rejects(rule) && rule->options.length == 0 &&
+           !hba_rule_lists_all_users(rule) && has_only_names(rule->databases) &&
+           has_only_names(rule->users) && has_only_names(rule->address.host) &&
+           !rule->address.network.is_unusual &&
+           hba_without_comment(rule->line).length <= HBA_BAN_BYTES;
+}
+
+void hba_check_bans(const struct node *lines, struct problems *problems)
+{
+    for (const struct node *at = lines == NULL ? NULL : lines->first; at != NULL; at = at->next) {
+        const char *text = node_text(at) == NULL ? "" : at->text;
+        const struct hba_rule rule = hba_rule_of(text, HBA_MAJOR_UNKNOWN);
+
+        if (!hba_is_ban(&rule) || has_several_lines(text)) {
+            problem_mistake(
+                problems, at,
+                "is ignored; specify one reject that names roles, without files or patterns, such "
+                "as \"host all bob all reject\". Other rules belong in postgresql.pg_hba");
+        }
+    }
+}
+
 /* --- The settings of a node. --- */
 
 const struct node *hba_lines(const struct conf_postgresql *postgresql)

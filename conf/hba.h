@@ -72,6 +72,13 @@ void hba_find_fault(const char *text, struct text *why);
  * `is_new` they are mistakes. */
 void hba_check_form(const struct node *root, bool is_new, struct problems *problems);
 
+/* True for a reject that names roles, and that each node can load whatever its files are. */
+#define HBA_BAN_BYTES 4000
+bool hba_is_ban(const struct hba_rule *rule);
+
+/* Each item of manual_rejects must be one such line. `lines` may be NULL. */
+void hba_check_bans(const struct node *lines, struct problems *problems);
+
 /* Warns if the settings of this node let no replica in, or no pg_rewind. With `is_new`, those of a
  * new cluster count too. */
 void hba_check(const struct conf *conf, bool is_new, struct problems *problems);

@@ -34,6 +34,9 @@
 #define HBA_MEMBER_MARK    " # pgbaton keeps this login open for a member."
 #define HBA_SET_ASIDE_MARK "# Set aside by pgbaton: "
 
+/* It ends a line of pgctl/datadir/hba_bans_sys.h. */
+#define HBA_BAN_MARK " # From manual_rejects. To lift the ban, delete this line on the primary."
+
 /* Where HBA_LET_IN_MARK is in the text; "" if it is not. */
 const char *hba_file_find_let_in(const char *text);
 

@@ -621,6 +621,9 @@
     X("accept_findings", "", WORDS, accept_findings, "", NULL, "[fsync_off@n3]", RELOAD,           \
       "Findings (problems that `list` or `check` reports) to downgrade to notes. Each entry is a " \
       "finding's code, optionally followed by @MEMBER, :SUBJECT, or both.")                        \
+    X("manual_rejects", "", LINES, manual_rejects, "", NULL, "[]", RELOAD,                         \
+      "The rejects that were added by hand to the primary's pg_hba.conf. The primary maintains "   \
+      "this list, and each node adds it to its own rules.")                                        \
     X("pgbouncer_nodes", "", WORDS, pgbouncer_nodes, "", NULL, "[n1, n2]", RELOAD,                 \
       "The nodes on which `pgbouncer enable` was run. While the list is not empty, the primary "   \
       "maintains the role that PgBouncer uses to look up passwords. An empty list drops that "     \

@@ -186,6 +186,8 @@ bootstrap:
     #hand_over_archiving: false
     # Findings (problems that `list` or `check` reports) to downgrade to notes. Each entry is a finding's code, optionally followed by @MEMBER, :SUBJECT, or both. (reload)
     #accept_findings: [fsync_off@n3]
+    # The rejects that were added by hand to the primary's pg_hba.conf. The primary maintains this list, and each node adds it to its own rules. (reload)
+    #manual_rejects: []
     # The nodes on which `pgbouncer enable` was run. While the list is not empty, the primary maintains the role that PgBouncer uses to look up passwords. An empty list drops that role. (reload)
     #pgbouncer_nodes: [n1, n2]
     # How often a node opens a test connection to each other member, to detect a firewall that blocks the PostgreSQL or HTTP port. Values below 2 s are treated as 2 s, and 0 disables the test. (0..3600; default 30; reload)

@@ -446,8 +446,9 @@ static bool was_any_value_taken(const struct node *root, const char *path)
     /* clang-format off */
     static const char *const names[] = { /* Of keys, or of whole sections. */
         "accept_findings", "bootstrap.limit_logical_messages", "copy_log", "hand_over_archiving",
-        "manage_synchronized_standby_slots", "on_event", "on_event_delay", "on_event_risk_delay",
-        "pgbaton_operation", "pgbouncer", "pgbouncer_nodes", "port_probe_interval",
+        "manage_synchronized_standby_slots", "manual_rejects", "on_event", "on_event_delay",
+        "on_event_risk_delay", "pgbaton_operation", "pgbouncer", "pgbouncer_nodes",
+        "port_probe_interval",
         "raft.wait_for_partners", "retry_timeout", "self_signed_tls", "shared_authority", "site",
         "synchronous_cross_site", "tags.novote", "tls.names", "tls.verify", "tuned_for", "vip",
         "vip_hold_logins", "vip_interface", "vip_switchover", "vip_tickle"};

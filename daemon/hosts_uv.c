@@ -64,7 +64,8 @@ static uint64_t find_hba_names(const struct conf_postgresql *postgresql)
 
 static void keep_hba(struct daemon *daemon)
 {
-    const uint64_t names = find_hba_names(&daemon->effective->postgresql);
+    const uint64_t names = find_hba_names(&daemon->effective->postgresql) +
+                           hba_names_fingerprint(daemon->effective->dynamic.manual_rejects);
 
     if (names == daemon->hba_names || !local_renew_hba_names(daemon->local)) {
         return;

@@ -4,6 +4,7 @@
 #include "base/clock_sys.h"
 #include "base/text.h"
 #include "conf/sample_passwords.h"
+#include "daemon/bans_uv.h"
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
 #include "daemon/vip/tickle_uv.h"
@@ -71,6 +72,7 @@ static const struct local_events local_events = {
     .done = on_done,
     .send = on_send,
     .refuses_initdb = refuses_initdb,
+    .store_bans = bans_store,
     .closed = on_local_closed,
 };
 

@@ -938,6 +938,14 @@ ROW(HBA_EDIT_SET_ASIDE, BY_HAND, WARNING, 0,
     "the file explain why",
     "in that file, correct each line that begins with \"# Set aside by pgbaton:\" and remove that "
     "prefix, or delete the line; then run " CTL("reload {member}"))
+ROW(HBA_WRITE_WAITS, BY_HAND, WARNING, 0,
+    "its pg_hba.conf or pg_ident.conf is not updated, because a program keeps it open for writing",
+    "let that program finish, or end it; `fuser` shows which one it is")
+
+TOPIC(BANS, "Manual rejects in the primary's pg_hba.conf")
+ROW(HBA_REJECT_LOCAL, BANS, WARNING, 0,
+    "the reject of {*roles} in its pg_hba.conf applies only to this node, because {why}",
+    "add the rules to postgresql.pg_hba for all nodes, or to postgresql.pg_hba_primary")
 
 TOPIC(PEERS, "What the other nodes see, and how the nodes differ")
 ROW(PORT_CLOSED, PEERS, WARNING, OUTAGE,

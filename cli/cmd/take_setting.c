@@ -152,6 +152,9 @@ static int add_rule(
     struct tree *tree = &take->ctl->tree;
     const char *line;
 
+    if (memmem(span.text, span.length, HBA_BAN_MARK, strlen(HBA_BAN_MARK)) != NULL) {
+        return CTL_OK; /* The cluster has it already. */
+    }
     span = is_utf8(span.text, span.length) ? span : hba_without_comment(span);
     if (!is_utf8(span.text, span.length)) {
         unsigned number = 1;

@@ -19,6 +19,7 @@
 #include "conf/hba_file.h"
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_shared_sys.h"
 #include "pgctl/datadir/hba_edits_sys.h"
 #include "pgctl/datadir/hba_inherit_sys.h"
 #include "pgctl/format/opts.h"
@@ -27,6 +28,7 @@
 
 #define CONF_LIMIT_BYTES ((size_t)1024 * 1024)
 #define AUTO_CONF        "postgresql.auto.conf"
+#define AUTO_TRIES       3 /* ALTER SYSTEM may write meanwhile. The last try does not wait. */
 #define AUTO_BACKUP      AUTO_CONF ".backup"
 #define AUTO_REFUSED     AUTO_CONF ".refused"
 #define CLOSED_TEXT      SETTINGS_CLOSED_LINE " # pgbaton is starting this server, nobody else can now\n"
@@ -76,10 +78,21 @@ static enum status write_in(const char *dir, const char *name, const char *text,
                : file_replace_if_changed(path, text, strlen(text), files_mode_at(path), NULL, err);
 }
 
-/* One text behind the other. */
+/* For a file that others write too; see files_shared_replace(). */
+static enum status replace_in(
+    const char *dir, const char *name, uint64_t seen, const char *text, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    const enum status status = files_path(path, dir, name, err);
+
+    return status != STATUS_OK ? status
+                               : files_shared_replace(path, seen, text, files_mode_at(path), err);
+}
+
+/* One text behind the other. `seen` is for replace_in(); NULL: this write cannot wait. */
 static enum status write_joined(
-    const struct files *files, const char *name, const char *head, const char *rest,
-    struct err *err)
+    const struct files *files, const char *name, const uint64_t *seen, const char *head,
+    const char *rest, struct err *err)
 {
     const size_t size = strlen(head) + strlen(rest) + 2;
     char *joined = malloc(size);
@@ -93,7 +106,8 @@ static enum status write_joined(
     text_add(&text, head);
     text_add(&text, head[0] == '\0' || text_ends_with(head, "\n") ? "" : "\n");
     text_add(&text, rest);
-    status = write_in(files->config_dir, name, joined, err);
+    status = seen != NULL ? replace_in(files->config_dir, name, *seen, joined, err)
+                          : write_in(files->config_dir, name, joined, err);
     free(joined);
     return status;
 }
@@ -122,7 +136,7 @@ static enum status keep_added(
     enum status status = read_in(files->config_dir, names->base, &base, NULL, err);
 
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
-        status = write_joined(files, names->base, base == NULL ? "" : base, added, err);
+        status = write_joined(files, names->base, NULL, base == NULL ? "" : base, added, err);
     }
     if (status == STATUS_OK) {
         log_info(
@@ -219,7 +233,7 @@ static void tell_removed(const char *text, const char *stripped)
  * it.
  */
 static enum status put_auto_conf(
-    const struct files *files, const char *text, bool closed, struct err *err)
+    const struct files *files, const uint64_t *seen, const char *text, bool closed, struct err *err)
 {
     const size_t size = strlen(text) + sizeof CLOSED_TEXT + 1;
     char *made = malloc(size);
@@ -236,23 +250,29 @@ static enum status put_auto_conf(
         text_add(&out, out.length == 0 || text_ends_with(made, "\n") ? "" : "\n");
         text_add(&out, CLOSED_TEXT);
     }
-    status = write_in(files->data_dir, AUTO_CONF, made, err);
+    status = seen != NULL ? replace_in(files->data_dir, AUTO_CONF, *seen, made, err)
+                          : write_in(files->data_dir, AUTO_CONF, made, err);
     free(made);
     return status;
 }
 
 static enum status write_auto_conf(const struct files *files, bool closed, struct err *err)
 {
-    char *text = NULL;
-    enum status status = read_in(files->data_dir, AUTO_CONF, &text, NULL, err);
+    enum status status = STATUS_REFUSED;
 
-    if (status == STATUS_OK || (status == STATUS_NOT_FOUND && closed)) {
-        status = put_auto_conf(files, text != NULL ? text : "", closed, err);
-    } else if (status == STATUS_NOT_FOUND) {
-        status = STATUS_OK;
+    for (int i = 1; i <= AUTO_TRIES && status == STATUS_REFUSED; i++) {
+        char *text = NULL;
+
+        status = read_in(files->data_dir, AUTO_CONF, &text, NULL, err);
+        if (status == STATUS_OK || (status == STATUS_NOT_FOUND && closed)) {
+            const uint64_t seen = files_shared_sum(text);
+
+            status = put_auto_conf(
+                files, i < AUTO_TRIES ? &seen : NULL, text != NULL ? text : "", closed, err);
+        }
+        free(text);
     }
-    free(text);
-    return status;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 enum status files_close(const struct files *files, bool closed, struct err *err)
@@ -521,7 +541,7 @@ static enum status take_back(const struct files *files, bool *taken, struct err 
         status = write_in(files->data_dir, AUTO_REFUSED, now, err);
     }
     if (status == STATUS_OK && *taken) {
-        status = put_auto_conf(files, back, true, err);
+        status = put_auto_conf(files, NULL, back, true, err);
     }
     free(same);
     free(back);
@@ -549,7 +569,7 @@ enum status files_give_back_auto(const struct files *files, struct err *err)
     files_act_begin(files);
     status = read_in(files->data_dir, AUTO_REFUSED, &text, NULL, err);
     if (status == STATUS_OK) {
-        status = put_auto_conf(files, text, true, err);
+        status = put_auto_conf(files, NULL, text, true, err);
     }
     if (status == STATUS_OK) {
         status = remove_in(files->data_dir, AUTO_REFUSED, err);
@@ -559,8 +579,8 @@ enum status files_give_back_auto(const struct files *files, struct err *err)
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-static enum status clean_auto(
-    const struct files *files, void (*strip)(const char *file_text, struct text *out),
+static enum status try_clean_auto(
+    const struct files *files, void (*strip)(const char *file_text, struct text *out), bool is_last,
     bool *cleaned, struct err *err)
 {
     char *text = NULL;
@@ -574,12 +594,26 @@ static enum status clean_auto(
     if (status == STATUS_OK && !settings_is_closed(text) && !text_equal(text, stripped)) {
         *cleaned = true;
         tell_removed(text, stripped);
-        status = write_in(files->data_dir, AUTO_CONF, stripped, err);
+        status =
+            is_last ? write_in(files->data_dir, AUTO_CONF, stripped, err)
+                    : replace_in(files->data_dir, AUTO_CONF, files_shared_sum(text), stripped, err);
     }
     files_act_end(files);
     free(text);
     free(stripped);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status clean_auto(
+    const struct files *files, void (*strip)(const char *file_text, struct text *out),
+    bool *cleaned, struct err *err)
+{
+    enum status status = STATUS_REFUSED;
+
+    for (int i = 1; i <= AUTO_TRIES && status == STATUS_REFUSED; i++) {
+        status = try_clean_auto(files, strip, i == AUTO_TRIES, cleaned, err);
+    }
+    return status;
 }
 
 enum status files_clean_auto(const struct files *files, bool *cleaned, struct err *err)
@@ -631,9 +665,10 @@ static enum status comment_out(
         return ERR(err, FULL, "out of memory for \"%s\"", path);
     }
     text_init(&out, made, size);
-    status = settings_comment_out(text, line.number, &out)
-                 ? file_replace(path, made, out.length, info.st_mode & 07777, err)
-                 : ERR(err, REFUSED, "\"%s\" has no setting in line %u", path, line.number);
+    status =
+        settings_comment_out(text, line.number, &out)
+            ? files_shared_replace(path, files_shared_sum(text), made, info.st_mode & 07777, err)
+            : ERR(err, REFUSED, "\"%s\" has no setting in line %u", path, line.number);
     free(made);
     return status;
 }
@@ -832,21 +867,34 @@ static enum status make_config_dir(const struct files *files, struct err *err)
                                           : file_make_dirs(files->config_dir, 0700, err);
 }
 
+static bool rests(const struct files *files, const char *name, const struct hba_edit *edit)
+{
+    char path[FILES_PATH_SIZE];
+    struct err err; /* The caller has read the file. */
+
+    return edit == NULL || files_path(path, files->config_dir, name, &err) != STATUS_OK ||
+           files_shared_rests(path, edit->rest_ms);
+}
+
 /*
  * Without the line that lets the daemon in, it would be locked out again. `lines` that are NULL
- * bring the user's own ones back, which were kept as `base` when the first others came.
+ * bring the user's own ones back, which were kept as `base` when the first others came. With
+ * `edit`, the status is REFUSED if somebody is writing the file. `seen` may be NULL.
  */
 static enum status write_access(
     const struct files *files, const char *name, const char *base, const char *lines,
-    struct err *err)
+    const struct hba_edit *edit, const uint64_t *seen, struct err *err)
 {
     char *old = NULL;
     char *own = NULL;
     enum status status = read_in(files->config_dir, name, &old, NULL, err);
     const bool is_own = status == STATUS_OK && !settings_is_generated(hba_file_after_let_in(old));
+    const uint64_t sum = seen != NULL ? *seen : files_shared_sum(old);
 
     if (lines != NULL && is_own) {
-        status = replace_base(files, base, hba_file_after_let_in(old), err);
+        status = rests(files, name, edit)
+                     ? replace_base(files, base, hba_file_after_let_in(old), err)
+                     : ERR(err, REFUSED, "%s is being written", name);
     } else if (lines == NULL && !is_own) {
         status = read_in(files->config_dir, base, &own, NULL, err);
         lines = own;
@@ -857,11 +905,57 @@ static enum status write_access(
         old[hba_file_after_let_in(old) - old] = '\0';
     }
     if (status == STATUS_OK && lines != NULL) {
-        status = write_joined(files, name, old == NULL ? "" : old, lines, err);
+        status = write_joined(
+            files, name, edit != NULL ? &sum : NULL, old == NULL ? "" : old, lines, err);
     }
     free(old);
     free(own);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* No start or promotion waits for somebody who is writing the file. A later write follows. */
+static enum status write_hba(
+    const struct files *files, const struct files_settings *settings, const char *merged,
+    struct err *err)
+{
+    struct hba_edit *edit = settings->hba_edit;
+    enum status status = STATUS_OK;
+
+    if (edit != NULL && edit->is_deferred) {
+        return STATUS_OK;
+    }
+    if (edit != NULL && merged != NULL) {
+        status = replace_in(files->config_dir, "pg_hba.conf", edit->seen, merged, err);
+        edit->seen = status == STATUS_OK ? files_shared_sum(merged) : edit->seen;
+    } else if (settings->hba != NULL || settings->own_hba) {
+        status = write_access(
+            files, "pg_hba.conf", HBA_BASE, settings->hba, edit,
+            edit != NULL && settings->hba != NULL ? &edit->seen : NULL, err);
+    }
+    if (status == STATUS_REFUSED && edit != NULL) {
+        edit->is_deferred = true;
+        return STATUS_OK;
+    }
+    /* A clone may take this copy, so it has the edits of the present, not those of the last start.
+     */
+    return status == STATUS_OK && settings->hba != NULL
+               ? copy_in(
+                     files->config_dir, "pg_hba.conf", files->data_dir, "pg_hba.conf.backup", err)
+               : status;
+}
+
+static enum status write_ident(
+    const struct files *files, const struct files_settings *settings, struct err *err)
+{
+    struct hba_edit *edit = settings->hba_edit;
+    const enum status status =
+        write_access(files, "pg_ident.conf", IDENT_BASE, settings->ident, edit, NULL, err);
+
+    if (status == STATUS_REFUSED && edit != NULL) {
+        edit->is_ident_deferred = true;
+        return STATUS_OK;
+    }
+    return status;
 }
 
 /* `merged_hba` is NULL, or takes the place of settings->hba. */
@@ -885,19 +979,11 @@ static enum status write_all(
     if (status == STATUS_OK) {
         status = write_auto_conf(files, settings->closed, err);
     }
-    if (status == STATUS_OK && merged_hba != NULL) {
-        status = write_in(files->config_dir, "pg_hba.conf", merged_hba, err);
-    } else if (status == STATUS_OK && (settings->hba != NULL || settings->own_hba)) {
-        status = write_access(files, "pg_hba.conf", HBA_BASE, settings->hba, err);
-    }
-    /* A clone may take this copy, so it has the edits of the present, not those of the last start.
-     */
-    if (status == STATUS_OK && settings->hba != NULL) {
-        status =
-            copy_in(files->config_dir, "pg_hba.conf", files->data_dir, "pg_hba.conf.backup", err);
+    if (status == STATUS_OK) {
+        status = write_hba(files, settings, merged_hba, err);
     }
     if (status == STATUS_OK && (settings->ident != NULL || settings->own_ident)) {
-        status = write_access(files, "pg_ident.conf", IDENT_BASE, settings->ident, err);
+        status = write_ident(files, settings, err);
     }
     /* The line that closes the directory was written before, so others cannot start a primary. */
     if (status == STATUS_OK && !settings->keep_signal) {
@@ -1083,7 +1169,7 @@ static enum status prepend(
         status = read_in(files->config_dir, name, &text, NULL, err);
     }
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
-        status = write_joined(files, name, lines, text == NULL ? "" : text, err);
+        status = write_joined(files, name, NULL, lines, text == NULL ? "" : text, err);
     }
     files_act_end(files);
     free(text);
@@ -1191,8 +1277,10 @@ enum status files_let_in(
     files_act_begin(files);
     status = read_in(files->config_dir, name, &text, NULL, err);
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
-        status =
-            write_joined(files, name, own, text == NULL ? "" : hba_file_after_let_in(text), err);
+        const uint64_t seen = files_shared_sum(text);
+
+        status = write_joined(
+            files, name, &seen, own, text == NULL ? "" : hba_file_after_let_in(text), err);
     }
     files_act_end(files);
     free(text);

@@ -7,6 +7,7 @@
 #include "pgfiles/hba_overlap.h"
 
 #define LINE_BYTES 8192
+#define LOGINS_MAX 128 /* With more, hba_members_select() keeps each line. */
 
 /* Goes through the rules of a file that may decide about one login. */
 struct walk {
@@ -105,6 +106,45 @@ static void repeat_rules(const char *settings, const struct hba_rule *login, str
         if (walk.narrowed[0] != '\0' && !has_line(out->data, walk.narrowed) &&
             (walk.overlap == HBA_SHARED || !hba_rule_rejects(&walk.rule))) {
             text_addf(out, "%s" HBA_MEMBER_MARK "\n", walk.narrowed);
+        }
+    }
+}
+
+static bool is_apart(const struct hba_rule *rule, const struct hba_rule *logins, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        char unused[1];
+        struct text out;
+
+        text_init(&out, unused, sizeof unused);
+        if (hba_rule_is_whole(&logins[i]) && hba_rule_narrow(rule, &logins[i], &out) != HBA_APART) {
+            return false;
+        }
+    }
+    return count < LOGINS_MAX;
+}
+
+void hba_members_select(const char *logins, const char *file, uint32_t major, struct text *out)
+{
+    struct hba_reader reader = hba_reader_begin(logins, major);
+    struct hba_rule rules[LOGINS_MAX];
+    char joined[LINE_BYTES];
+    struct hba_span span;
+    struct hba_line line;
+    size_t count = 0;
+
+    while (count < LOGINS_MAX && hba_next_line(&reader, &line)) {
+        rules[count++] = hba_rule_parse(line.span);
+    }
+    for (reader = hba_reader_begin(file, major); hba_file_next_line(&reader, &span);) {
+        struct hba_rule rule = {.kind = HBA_KIND_UNKNOWN};
+
+        if (span.length < sizeof joined) {
+            hba_join(hba_without_comment(span), joined);
+            rule = hba_rule_of(joined, major);
+        }
+        if (!hba_rule_is_whole(&rule) || !is_apart(&rule, rules, count)) {
+            text_addf(out, "%.*s\n", (int)span.length, span.text);
         }
     }
 }

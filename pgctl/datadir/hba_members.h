@@ -21,4 +21,8 @@ struct hba_members {
 /* Adds the lines that must come before `edited`, each with HBA_MEMBER_MARK. `out` must be empty. */
 void hba_members_admit(const struct hba_members *members, struct text *out);
 
+/* Adds those lines of `file` that may decide about one of the logins. They give the same result,
+ * and hba_members_admit() reads each line once for each login. */
+void hba_members_select(const char *logins, const char *file, uint32_t major, struct text *out);
+
 #endif

@@ -4,61 +4,107 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/bytes.h"
 #include "conf/hba.h"
 #include "conf/hba_file.h"
+#include "pgctl/datadir/hba_ids_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgfiles/hba_overlap.h"
 
-#define NOWHERE         SIZE_MAX
+#define NOWHERE         HBA_NOWHERE
 #define SAFE_LINE_BYTES 255 /* Each version of PostgreSQL can read a word of this length. */
 #define REASON_PREFIX   "# pgbaton cannot use the next line: "
 
 struct line {
-    const char *text; /* Without continuations. */
-    uint64_t id;      /* 0 for a comment. */
-    size_t rank;      /* Its place in the settings; NOWHERE if they lack it. */
+    const char *text; /* Without continuations. NULL: the line is dropped. */
+    const struct hba_rule *rule;
+    uint64_t id;     /* 0 for a comment. */
+    size_t rank;     /* Its place in the settings; NOWHERE if they lack it. */
+    uint32_t user;   /* A checksum of its only role; 0 if it may be for several. */
+    uint32_t copies; /* For a rule of the settings: how often the edited file has it. */
+    bool may_admit;
     bool is_set_aside;
-    bool stays_out; /* The user has removed or changed this rule, or the one that it replaces. */
+    bool stays_out; /* The user has removed or changed the rule that this one replaces. */
     bool ends_list; /* It rejects whatever the lines above do not admit. */
 };
 
 struct lines {
-    char *bytes; /* The items point into it. */
+    char *bytes; /* The items point into these two. */
+    struct hba_rule *rules;
     struct line *items;
     size_t count;
+    struct hba_ids ids; /* Valid until an item is inserted or removed. */
 };
 
 struct merging {
-    uint32_t major;
     struct lines file;
     struct lines next; /* Only rules, and each of them once. */
-    struct lines base; /* Only ids. */
-    bool restores;     /* Lines that the user has removed come back. */
+    struct hba_ids base;
+    bool is_changed;
+    bool restores; /* Lines that the user has removed come back. */
     /* The text of the user's first invalid line; NULL if there is none, or the base is unknown. */
     const char *mistake;
+    /* The places of the lines above `listed` that may admit. Only these can stop a reject. */
+    size_t *admitting;
+    size_t admitting_count;
+    size_t listed;
 };
 
 /* --- Lists of lines. --- */
 
-static size_t find(const struct lines *lines, uint64_t id)
+static const struct hba_rule no_rule = {.kind = HBA_KIND_BLANK};
+static const struct line dropped = {.rule = &no_rule, .rank = NOWHERE};
+
+static void index_lines(struct lines *lines)
 {
-    for (size_t i = 0; i < lines->count && id != 0; i++) {
-        if (lines->items[i].id == id) {
-            return i;
+    lines->ids.count = 0;
+    for (size_t i = 0; i < lines->count; i++) {
+        hba_ids_add(&lines->ids, lines->items[i].id, i);
+    }
+    hba_ids_sort(&lines->ids);
+}
+
+static void remove_dropped(struct lines *lines)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < lines->count; i++) {
+        if (lines->items[i].text != NULL) {
+            lines->items[count++] = lines->items[i];
         }
     }
-    return NOWHERE;
+    lines->count = count;
 }
 
-static void insert(struct lines *lines, size_t at, struct line line)
+static bool is_valid_reject(const struct hba_rule *rule)
 {
-    memmove(&lines->items[at + 1], &lines->items[at], (lines->count++ - at) * sizeof line);
-    lines->items[at] = line;
+    return rule->kind != HBA_KIND_INVALID && hba_rule_rejects(rule);
 }
 
-static void remove_at(struct lines *lines, size_t at)
+static uint32_t sum_only_user(const struct hba_rule *rule)
 {
-    memmove(&lines->items[at], &lines->items[at + 1], (--lines->count - at) * sizeof *lines->items);
+    const struct hba_span users = rule->users;
+
+    return hba_rule_is_whole(rule) && !hba_is_list(users) &&
+                   hba_user_name(users) == HBA_NAME_PLAIN &&
+                   memchr(users.text, '"', users.length) == NULL &&
+                   memchr(users.text, ',', users.length) == NULL
+               ? crc32c(0, users.text, users.length)
+               : 0;
+}
+
+/* `rule` is the place for what the line says. */
+static struct line read_line(const char *text, struct hba_span span, struct hba_rule *rule)
+{
+    struct line line = {.text = text, .rule = &no_rule, .id = hba_file_rule_id(span)};
+
+    if (line.id != 0) {
+        *rule = hba_rule_of(text, span.major);
+        line.rule = rule;
+        line.user = sum_only_user(rule);
+        line.may_admit = !is_valid_reject(rule);
+    }
+    return line;
 }
 
 static bool is_banner(const char *line)
@@ -73,31 +119,40 @@ static struct lines read_lines(const char *text, uint32_t major, size_t spare)
 {
     struct hba_reader reader = hba_reader_begin(text, major);
     struct lines lines = {.bytes = malloc(strlen(text) + 1)};
+    size_t count = 1;
     struct hba_span span;
+    struct hba_rule *rule;
 
     while (hba_file_next_line(&reader, &span)) {
-        spare++;
+        count++;
     }
-    lines.items = calloc(spare + 1, sizeof *lines.items);
-    ASSERT(lines.bytes != NULL && lines.items != NULL);
+    lines.items = calloc(count + spare, sizeof *lines.items);
+    lines.rules = rule = calloc(count, sizeof *lines.rules);
+    ASSERT(lines.bytes != NULL && lines.items != NULL && lines.rules != NULL);
     for (reader = hba_reader_begin(text, major); hba_file_next_line(&reader, &span);) {
         char *copy = &lines.bytes[span.text - text];
 
         hba_join(span, copy);
         if (!is_banner(copy) && (lines.count > 0 || copy[0] != '\0')) {
-            lines.items[lines.count++] = (struct line){.text = copy, .id = hba_file_rule_id(span)};
+            lines.items[lines.count] = read_line(copy, span, rule);
+            rule += lines.items[lines.count++].id != 0;
         }
     }
+    index_lines(&lines);
     return lines;
 }
 
 /* A reason is obsolete once the user has restored or deleted the line below it. */
 static void drop_old_reasons(struct lines *lines)
 {
+    const char *below = "";
+
     for (size_t i = lines->count; i-- > 0;) {
         if (text_starts_with(lines->items[i].text, REASON_PREFIX) &&
-            (i + 1 == lines->count || !hba_file_is_set_aside(lines->items[i + 1].text))) {
-            remove_at(lines, i);
+            !hba_file_is_set_aside(below)) {
+            lines->items[i] = dropped;
+        } else {
+            below = lines->items[i].text;
         }
     }
 }
@@ -110,32 +165,20 @@ static struct lines read_settings(const char *text, uint32_t major)
 
     lines.count = 0;
     for (size_t i = 0; i < count; i++) {
-        if (lines.items[i].id != 0 && find(&lines, lines.items[i].id) == NOWHERE) {
+        if (hba_ids_find(&lines.ids, lines.items[i].id) == i) {
             lines.items[i].rank = lines.count;
             lines.items[lines.count++] = lines.items[i];
         }
     }
-    return lines;
-}
-
-static struct lines read_base(const char *text)
-{
-    struct lines lines = {.count = hba_file_read_ids(text, NULL)};
-    uint64_t *ids = calloc(lines.count + 1, sizeof *ids);
-
-    lines.items = calloc(lines.count + 1, sizeof *lines.items);
-    ASSERT(ids != NULL && lines.items != NULL);
-    (void)hba_file_read_ids(text, ids);
-    for (size_t i = 0; i < lines.count; i++) {
-        lines.items[i].id = ids[i];
-    }
-    free(ids);
+    index_lines(&lines);
     return lines;
 }
 
 static void free_lines(struct lines *lines)
 {
+    free(lines->ids.items);
     free(lines->items);
+    free(lines->rules);
     free(lines->bytes);
 }
 
@@ -144,16 +187,6 @@ static void free_lines(struct lines *lines)
 static bool is_users(const struct line *line)
 {
     return line->id != 0 && line->rank == NOWHERE;
-}
-
-static struct hba_rule rule_of(const struct merging *merging, const struct line *line)
-{
-    return hba_rule_of(line->text, merging->major);
-}
-
-static bool is_valid_reject(const struct hba_rule *rule)
-{
-    return rule->kind != HBA_KIND_INVALID && hba_rule_rejects(rule);
 }
 
 static bool may_reject(const struct hba_rule *rule)
@@ -190,14 +223,17 @@ static bool is_doubtful(const struct hba_rule *rule)
            !(hba_rule_rejects(rule) || hba_method_is_plain(rule) || hba_is(rule->method, "peer"));
 }
 
-static bool may_overlap(const struct hba_rule *a, const struct hba_rule *b)
+static bool may_overlap(const struct line *a, const struct line *b)
 {
     char unused[1];
     struct text shared;
 
+    if (a->user != 0 && b->user != 0 && a->user != b->user) {
+        return false;
+    }
     text_init(&shared, unused, sizeof unused);
-    return !hba_rule_is_whole(a) || !hba_rule_is_whole(b) ||
-           hba_rule_narrow(a, b, &shared) != HBA_APART;
+    return !hba_rule_is_whole(a->rule) || !hba_rule_is_whole(b->rule) ||
+           hba_rule_narrow(a->rule, b->rule, &shared) != HBA_APART;
 }
 
 /* --- The user's lines. --- */
@@ -208,19 +244,18 @@ static void rank_lines(struct merging *merging)
     struct lines *file = &merging->file;
     bool is_below_settings = true;
 
-    for (size_t i = 0; i < merging->base.count; i++) {
-        merging->base.items[i].stays_out = find(file, merging->base.items[i].id) == NOWHERE;
-    }
     for (size_t i = file->count; i-- > 0;) {
         struct line *line = &file->items[i];
-        const struct hba_rule rule = rule_of(merging, line);
-        const bool is_of_base = find(&merging->base, line->id) != NOWHERE;
+        const bool is_of_base = hba_ids_find(&merging->base, line->id) != NOWHERE;
 
         is_below_settings = is_below_settings && !is_of_base;
-        line->rank = find(&merging->next, line->id);
-        line->ends_list = is_below_settings && rejects_everybody(&rule);
-        if (is_of_base && line->rank == NOWHERE) {
-            remove_at(file, i);
+        line->rank = hba_ids_find(&merging->next.ids, line->id);
+        line->ends_list = is_below_settings && line->id != 0 && rejects_everybody(line->rule);
+        if (line->rank != NOWHERE) {
+            merging->next.items[line->rank].copies++;
+        } else if (is_of_base) {
+            *line = dropped;
+            merging->is_changed = true;
         }
     }
 }
@@ -251,10 +286,10 @@ static bool is_doubtful_and_no_reject(const struct hba_rule *rule)
 static const char *find_users(const struct merging *merging, rule_test *test)
 {
     for (size_t i = 0; i < merging->file.count; i++) {
-        const struct hba_rule rule = rule_of(merging, &merging->file.items[i]);
+        const struct line *line = &merging->file.items[i];
 
-        if (is_users(&merging->file.items[i]) && test(&rule)) {
-            return merging->file.items[i].text;
+        if (is_users(line) && test(line->rule)) {
+            return line->text;
         }
     }
     return NULL;
@@ -287,11 +322,11 @@ static bool set_aside(struct merging *merging, rule_test *test)
 
     for (size_t i = 0; i < merging->file.count; i++) {
         struct line *line = &merging->file.items[i];
-        const struct hba_rule rule = rule_of(merging, line);
 
         is_above_mistake = is_above_mistake && line->text != merging->mistake;
-        if (!is_above_mistake && is_users(line) && test(&rule)) {
-            *line = (struct line){.text = line->text, .rank = NOWHERE, .is_set_aside = true};
+        if (!is_above_mistake && is_users(line) && test(line->rule)) {
+            *line = (struct line){
+                .text = line->text, .rule = line->rule, .rank = NOWHERE, .is_set_aside = true};
             has_passed = true;
         }
     }
@@ -301,64 +336,73 @@ static bool set_aside(struct merging *merging, rule_test *test)
 /* --- A rule that both have changed. --- */
 
 /* The user's version stays only if it may be stricter than `successor`, which may be NULL. */
-static bool gives_way(
-    const struct merging *merging, const struct line *own, const struct line *successor)
+static bool gives_way(const struct hba_rule *own, const struct line *successor)
 {
-    const struct hba_rule rule = rule_of(merging, own);
-    const struct hba_rule other = rule_of(merging, successor != NULL ? successor : own);
+    return !is_valid_reject(own) &&
+           (successor == NULL || hba_is(own->method, "trust") ||
+            (hba_method_is_plain(own) && !hba_is(successor->rule->method, "trust") &&
+             (own->type == successor->rule->type || successor->rule->type == HBA_TYPE_HOSTSSL)));
+}
 
-    return !is_valid_reject(&rule) &&
-           (successor == NULL || hba_is(rule.method, "trust") ||
-            (hba_method_is_plain(&rule) && !hba_is(other.method, "trust") &&
-             (rule.type == other.type || other.type == HBA_TYPE_HOSTSSL)));
+/* Whether the rule `id` differs from this one only in that it rejects. Then the user has lifted a
+ * ban by changing its method, which is no conflict. */
+static bool replaces_reject(const struct hba_rule *own, uint64_t id)
+{
+    char line[HBA_BAN_BYTES];
+
+    text_print(
+        line, sizeof line, "%.*sreject", (int)(own->method.text - own->line.text), own->line.text);
+    return hba_rule_is_whole(own) &&
+           hba_file_rule_id(hba_first_line(line, own->line.major).span) == id;
 }
 
 /* The new rule of the settings that admits the logins of the rule `id`; NULL: there is none. */
 static struct line *find_successor(const struct merging *merging, uint64_t id)
 {
-    for (size_t i = 0; i < merging->next.count; i++) {
-        struct line *line = &merging->next.items[i];
+    const struct hba_ids akin = hba_ids_akin(&merging->next.ids, id);
+    struct line *first = NULL;
 
-        if (hba_file_ids_are_akin(line->id, id) && find(&merging->base, line->id) == NOWHERE) {
-            const struct hba_rule rule = rule_of(merging, line);
+    for (size_t i = 0; i < akin.count; i++) {
+        struct line *line = &merging->next.items[akin.items[i].at];
 
-            if (!is_valid_reject(&rule)) {
-                return line;
-            }
+        if (line->may_admit && hba_ids_find(&merging->base, line->id) == NOWHERE &&
+            (first == NULL || line < first)) {
+            first = line;
         }
     }
-    return NULL;
+    return first;
 }
 
 /* Neither may undo what the other has closed: a removed rule must not come back as `hostssl`, and
  * a rule that was turned into `trust` must not outlive its original. */
 static void resolve_conflict(struct merging *merging, uint64_t id)
 {
+    const struct hba_ids akin = hba_ids_akin(&merging->file.ids, id);
     struct line *successor = find_successor(merging, id);
-    struct lines *file = &merging->file;
     bool is_replaced = false;
 
-    for (size_t i = file->count; i-- > 0;) {
-        const struct line *line = &file->items[i];
+    for (size_t i = 0; i < akin.count; i++) {
+        struct line *line = &merging->file.items[akin.items[i].at];
 
-        if (is_users(line) && hba_file_ids_are_akin(line->id, id) &&
-            gives_way(merging, line, successor)) {
-            remove_at(file, i);
-            is_replaced = true;
+        if (is_users(line) && gives_way(line->rule, successor) &&
+            !replaces_reject(line->rule, id)) {
+            *line = dropped;
+            is_replaced = merging->is_changed = true;
         }
     }
     if (successor != NULL) {
-        successor->stays_out = !is_replaced && find(file, successor->id) == NOWHERE;
+        successor->stays_out = !is_replaced && successor->copies == 0;
     }
 }
 
 static void resolve_conflicts(struct merging *merging)
 {
     for (size_t i = 0; i < merging->base.count; i++) {
-        const struct line *old = &merging->base.items[i];
+        const uint64_t id = merging->base.items[i].id;
 
-        if (old->stays_out && find(&merging->next, old->id) == NOWHERE) {
-            resolve_conflict(merging, old->id);
+        if (hba_ids_find(&merging->file.ids, id) == NOWHERE &&
+            hba_ids_find(&merging->next.ids, id) == NOWHERE) {
+            resolve_conflict(merging, id);
         }
     }
 }
@@ -366,21 +410,77 @@ static void resolve_conflicts(struct merging *merging)
 /* --- The changes of the settings. `at` is the place after the previous rule of the settings. ---
  */
 
-/* It stops at an earlier rule of the settings that is an exception from the reject. */
-static size_t place_reject(const struct merging *merging, const struct line *new, size_t at)
+static void unlist_from(struct merging *merging, size_t at)
 {
-    const struct hba_rule reject = rule_of(merging, new);
+    while (merging->admitting_count > 0 && merging->admitting[merging->admitting_count - 1] >= at) {
+        merging->admitting_count--;
+    }
+    merging->listed = at < merging->listed ? at : merging->listed;
+}
+
+static void insert(struct merging *merging, size_t at, const struct line *line)
+{
+    struct lines *file = &merging->file;
+
+    unlist_from(merging, at);
+    memmove(&file->items[at + 1], &file->items[at], (file->count++ - at) * sizeof *line);
+    file->items[at] = *line;
+}
+
+static void remove_at(struct merging *merging, size_t at)
+{
+    struct lines *file = &merging->file;
+
+    unlist_from(merging, at);
+    memmove(&file->items[at], &file->items[at + 1], (--file->count - at) * sizeof *file->items);
+}
+
+/* The first of that many `copies` of a rule. It is usually at `at`, so the search begins there. */
+static size_t find_near(const struct lines *file, uint64_t id, uint32_t copies, size_t at)
+{
+    size_t first = NOWHERE;
+
+    for (size_t step = 0, found = 0; found < copies; step++) {
+        ASSERT(at + step < file->count || step < at);
+        if (at + step < file->count && file->items[at + step].id == id) {
+            first = first == NOWHERE ? at + step : first;
+            found++;
+        }
+        if (step < at && file->items[at - step - 1].id == id) {
+            first = at - step - 1;
+            found++;
+        }
+    }
+    return first;
+}
+
+/* It stops at an earlier rule of the settings that is an exception from the reject. */
+static size_t place_reject(struct merging *merging, const struct line *new, size_t at)
+{
+    const struct line *items = merging->file.items;
     size_t place = at;
+    size_t top = 0;
 
-    for (size_t i = at; i-- > 0;) {
-        const struct line *line = &merging->file.items[i];
-        const struct hba_rule rule = rule_of(merging, line);
+    for (unlist_from(merging, at); merging->listed < at; merging->listed++) {
+        if (items[merging->listed].may_admit) {
+            merging->admitting[merging->admitting_count++] = merging->listed;
+        }
+    }
+    for (; top < merging->admitting_count; top++) {
+        const struct line *line = &items[merging->admitting[top]];
 
-        if (line->id != 0 && !is_valid_reject(&rule) && may_overlap(&rule, &reject)) {
+        if (line->rank >= new->rank && may_overlap(line, new)) {
+            break;
+        }
+    }
+    for (size_t i = merging->admitting_count; i-- > top;) {
+        const struct line *line = &items[merging->admitting[i]];
+
+        if (may_overlap(line, new)) {
             if (line->rank < new->rank) {
                 break;
             }
-            place = i;
+            place = merging->admitting[i];
         }
     }
     return place;
@@ -392,12 +492,10 @@ static size_t place_other(const struct merging *merging, size_t at)
     size_t place = at;
 
     for (size_t i = at; i < file->count && !file->items[i].ends_list; i++) {
-        const struct hba_rule rule = rule_of(merging, &file->items[i]);
-
         if (file->items[i].rank != NOWHERE) {
             break;
         }
-        place = is_users(&file->items[i]) && may_reject(&rule) ? i + 1 : place;
+        place = is_users(&file->items[i]) && may_reject(file->items[i].rule) ? i + 1 : place;
     }
     return place;
 }
@@ -405,22 +503,21 @@ static size_t place_other(const struct merging *merging, size_t at)
 /* Puts a new or moved rule in its place, and returns the `at` for the next one. */
 static size_t place(struct merging *merging, const struct line *new, bool is_moved, size_t at)
 {
-    struct lines *file = &merging->file;
-    const struct hba_rule rule = rule_of(merging, new);
-    size_t found = find(file, new->id);
-
-    if (is_valid_reject(&rule) && !is_moved && found < at) {
+    if (!new->may_admit && !is_moved && find_near(&merging->file, new->id, new->copies, at) < at) {
         return at; /* The user has it further up, where it may reject more. */
     }
-    for (; found != NOWHERE; found = find(file, new->id)) {
-        remove_at(file, found);
+    merging->is_changed = true;
+    for (uint32_t i = 0; i < new->copies; i++) {
+        const size_t found = find_near(&merging->file, new->id, 1, at);
+
+        remove_at(merging, found);
         at -= found < at;
     }
-    if (is_valid_reject(&rule)) {
-        insert(file, place_reject(merging, new, at), *new);
-    } else {
+    if (new->may_admit) {
         at = place_other(merging, at);
-        insert(file, at, *new);
+        insert(merging, at, new);
+    } else {
+        insert(merging, place_reject(merging, new, at), new);
     }
     return at + 1;
 }
@@ -429,8 +526,7 @@ static size_t place(struct merging *merging, const struct line *new, bool is_mov
  * above the mistake, even if it is a reject. */
 static size_t restore(struct merging *merging, const struct line *removed, size_t at)
 {
-    struct lines *file = &merging->file;
-    const struct hba_rule rule = rule_of(merging, removed);
+    const struct lines *file = &merging->file;
     size_t mistake = 0;
 
     while (mistake < file->count && file->items[mistake].text != merging->mistake) {
@@ -439,24 +535,78 @@ static size_t restore(struct merging *merging, const struct line *removed, size_
     while (at < mistake && file->items[at].rank == NOWHERE) {
         at++;
     }
-    at = is_valid_reject(&rule) ? at : place_other(merging, at);
-    insert(file, at, *removed);
+    at = removed->may_admit ? place_other(merging, at) : at;
+    insert(merging, at, removed);
+    merging->is_changed = true;
     return at + 1;
+}
+
+/* Between the two places, the lowest rank of a line that admits some logins of the ban. That is
+ * NOWHERE for the user's lines. False if there is no such line. */
+static bool find_between(
+    const struct lines *file, const struct line *ban, size_t a, size_t b, size_t *rank)
+{
+    bool is_found = false;
+
+    *rank = NOWHERE;
+    for (size_t i = a < b ? a : b; i < (a < b ? b : a); i++) {
+        if (file->items[i].may_admit && may_overlap(&file->items[i], ban)) {
+            *rank = file->items[i].rank < *rank ? file->items[i].rank : *rank;
+            is_found = true;
+        }
+    }
+    return is_found;
+}
+
+/* A ban moves to its place in the settings if that changes nothing. It stays below the user's own
+ * exceptions, and on the primary wherever the user has put it. */
+static size_t place_ban(
+    struct merging *merging, const struct hba_merge *merge, const struct line *ban, bool is_moved,
+    size_t at)
+{
+    const size_t found = find_near(&merging->file, ban->id, ban->copies, at);
+    size_t rank;
+
+    if (found == NOWHERE) {
+        return hba_ids_find(&merge->lifted, ban->id) != NOWHERE ? at
+                                                                : place(merging, ban, true, at);
+    }
+    merging->file.items[found].text = ban->text;
+    if (found == at) {
+        return at + 1;
+    }
+    if (!find_between(&merging->file, ban, found, at, &rank)) {
+        remove_at(merging, found);
+        at -= found < at;
+        insert(merging, at, ban);
+        return at + 1;
+    }
+    if (rank == NOWHERE || (!is_moved && (found < at || merge->may_lift))) {
+        return at;
+    }
+    return place(merging, ban, true, at);
 }
 
 /* Of two rules that have changed places, the one that is now lower counts as moved. So no rule
  * rises above a reject of the user. */
-static void apply_settings(struct merging *merging)
+static void apply_settings(struct merging *merging, const struct hba_merge *merge)
 {
     size_t base_at = 0;
     size_t at = 0;
 
+    merging->admitting = calloc(merging->file.count + merging->next.count + 1, sizeof(size_t));
+    ASSERT(merging->admitting != NULL);
     for (size_t i = 0; i < merging->next.count; i++) {
         const struct line *line = &merging->next.items[i];
-        const size_t in_base = find(&merging->base, line->id);
-        const size_t in_file = find(&merging->file, line->id);
+        const size_t in_base = hba_ids_find(&merging->base, line->id);
         const bool is_moved = in_base < base_at;
+        size_t in_file;
 
+        if (text_ends_with(line->text, HBA_BAN_MARK)) {
+            at = place_ban(merging, merge, line, is_moved, at);
+            continue;
+        }
+        in_file = find_near(&merging->file, line->id, line->copies, at);
         if (in_base != NOWHERE && !is_moved) {
             base_at = in_base;
         }
@@ -471,6 +621,7 @@ static void apply_settings(struct merging *merging)
             at = in_file + 1;
         }
     }
+    free(merging->admitting);
 }
 
 /* --- The result. --- */
@@ -512,10 +663,8 @@ static void add_reason(
     const struct merging *merging, const struct hba_merge *merge, const struct line *line,
     struct text *out)
 {
-    const struct hba_rule rule = rule_of(merging, line);
-
-    if (is_invalid(&rule)) {
-        add_fault(&rule, line->text, out);
+    if (is_invalid(line->rule)) {
+        add_fault(line->rule, line->text, out);
     } else if (merging->mistake != NULL) {
         text_add(out, "it could admit logins that the invalid line above was meant to refuse");
     } else if (merge->base == NULL) {
@@ -563,12 +712,12 @@ static void add_lines(
     }
 }
 
-enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out, struct text *why)
+enum hba_merged hba_merge(
+    const struct hba_merge *merge, struct text *out, struct text *why, bool *is_changed)
 {
     struct merging merging = {
-        .major = merge->major,
         .next = read_settings(merge->next, merge->major),
-        .base = read_base(merge->base != NULL ? merge->base : merge->next),
+        .base = hba_ids_read(merge->base != NULL ? merge->base : merge->next),
     };
     enum hba_merged result = HBA_MERGED_KEPT;
     rule_test *test;
@@ -584,7 +733,9 @@ enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out, struc
         add_first_reason(&merging, merge, why);
     }
     resolve_conflicts(&merging);
-    apply_settings(&merging);
+    remove_dropped(&merging.file);
+    apply_settings(&merging, merge);
+    *is_changed = merging.is_changed || result == HBA_MERGED_SET_ASIDE;
     if (differs_from_settings(&merging)) {
         add_lines(&merging, merge, out);
     } else {
@@ -592,6 +743,6 @@ enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out, struc
     }
     free_lines(&merging.file);
     free_lines(&merging.next);
-    free_lines(&merging.base);
+    free(merging.base.items);
     return result;
 }

@@ -8,6 +8,8 @@
  * The first matching line decides, so where both have changed the same place, the reject wins. A
  * new rule of the settings goes below the user's rejects there, and a new reject of the settings
  * goes above the user's lines that would admit its logins.
+ *
+ * A ban (hba_bans_sys.h) belongs to the cluster. Only the primary's file may lack or weaken it.
  */
 #ifndef PGBATON_PGCTL_DATADIR_HBA_MERGE_SYS_H
 #define PGBATON_PGCTL_DATADIR_HBA_MERGE_SYS_H
@@ -15,6 +17,7 @@
 #include <stdint.h>
 
 #include "base/text.h"
+#include "pgctl/datadir/hba_ids_sys.h"
 
 struct hba_merge {
     const char *edited; /* The file, without carriage returns. */
@@ -22,6 +25,8 @@ struct hba_merge {
     const char *next;   /* The file as the settings would have it now. */
     uint32_t major;     /* See pgfiles/hba_line.h. */
     bool was_refused;   /* PostgreSQL has refused `edited`, or may have failed because of it. */
+    bool may_lift;      /* See struct hba_edit. */
+    struct hba_ids lifted;
 };
 
 enum hba_merged {
@@ -34,7 +39,9 @@ enum hba_merged {
 };
 
 /* Adds the merged lines to `out`, without banner and checksums. The caller checks for overflow.
- * `why` gets the number of the first line that is set aside, and the reason. */
-enum hba_merged hba_merge(const struct hba_merge *merge, struct text *out, struct text *why);
+ * `why` gets the number of the first line that is set aside, and the reason. `*is_changed` is false
+ * if `edited` already has the effect of the result. */
+enum hba_merged hba_merge(
+    const struct hba_merge *merge, struct text *out, struct text *why, bool *is_changed);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/hosts_sys.h"
 #include "conf/hba_file.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_shared_sys.h"
 #include "pgctl/format/settings.h"
 #include "pgfiles/hba_rule.h"
 
@@ -118,6 +119,7 @@ void hba_names_renew(char *old, struct text *out)
 static enum status write_renewed(
     const struct files *files, const char *path, char *old, struct err *err)
 {
+    const uint64_t seen = files_shared_sum(old);
     char *made = malloc(FILE_BYTES);
     enum status status;
     struct text text;
@@ -128,7 +130,7 @@ static enum status write_renewed(
     files_act_begin(files);
     status = text_overflowed(&text)
                  ? ERR(err, FULL, "file \"%s\" would become too long", path)
-                 : file_replace_if_changed(path, made, text.length, files_mode_at(path), NULL, err);
+                 : files_shared_replace(path, seen, made, files_mode_at(path), err);
     files_act_end(files);
     free(made);
     return status;
@@ -148,6 +150,8 @@ enum status hba_names_renew_file(const struct files *files, struct err *err)
     files_act_end(files);
     if (status == STATUS_OK && strstr(old, SETTINGS_BANNER) != NULL) {
         status = write_renewed(files, path, old, err);
+    } else if (status == STATUS_OK) {
+        status = ERR(err, REFUSED, "\"%s\" was not generated", path);
     }
     free(old);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;

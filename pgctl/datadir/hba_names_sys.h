@@ -27,8 +27,8 @@ uint64_t hba_names_fingerprint(const struct node *lines);
  * so the caller must not act as PostgreSQL's user. */
 void hba_names_renew(char *old, struct text *out);
 
-/* Brings the names and addresses in pg_hba.conf up to date, and changes nothing else in it. It does
- * not touch a file that the daemon has not generated. */
+/* Brings the names and addresses in pg_hba.conf up to date, and changes nothing else in it. The
+ * status is REFUSED for a file that the daemon has not generated, or that somebody is writing. */
 MUST_CHECK enum status hba_names_renew_file(const struct files *files, struct err *err);
 
 #endif

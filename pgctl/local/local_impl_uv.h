@@ -110,6 +110,7 @@ struct local_awaits {
     X(missing) X(monitors) X(mute) X(own_sessions) X(priority) X(probe) X(promotion) X(receiver) \
     X(progress) X(push_look) X(space_look) X(tablespaces) X(slot_drop) X(slot_space) \
     X(by_hand) X(hba_state) X(inherit) X(inheritance) X(installed) X(sort_order) X(subscriptions) \
+    X(bans) \
     X(records) X(recovery) X(replay) X(replay_pause) X(reports) X(rewind) X(rights) X(room) \
     X(sessions) X(sighting) X(signals) X(slot_keeping) X(steps) X(stop) X(sync_names) X(tail) \
     X(effects) X(unconfirmed) X(warm) X(watcher) X(children)

@@ -28,6 +28,9 @@ struct local_events {
     void (*send)(void *owner, uint64_t node, const uint8_t *bytes, uint32_t size);
     /* True, with a reason, if the first data directory must not be made. It may be NULL. */
     bool (*refuses_initdb)(void *owner, char why[PG_TEXT_SIZE]);
+    /* Asks the cluster to make these lines its manual_rejects. The status is FULL if they do not
+     * fit, and REFUSED if this node may not ask. It may be NULL. */
+    enum status (*store_bans)(void *owner, const char *lines);
     void (*closed)(void *owner);
 };
 

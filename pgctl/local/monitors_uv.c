@@ -12,6 +12,7 @@
 #include "pgctl/local/monitor/backup/push_path_uv.h"
 #include "pgctl/local/monitor/backup/restore_uv.h"
 #include "pgctl/local/monitor/drift/alter_system_uv.h"
+#include "pgctl/local/monitor/drift/bans_uv.h"
 #include "pgctl/local/monitor/drift/edits_uv.h"
 #include "pgctl/local/monitor/drift/extensions_uv.h"
 #include "pgctl/local/monitor/drift/inheritance_uv.h"
@@ -106,6 +107,7 @@ static const struct monitor table[] = {
     {.run = push_path_watch, .forget = push_path_forget, .waits = IN_HASTE | BUSY | LOCKED},
     {.run = libraries_watch, .forget = libraries_forget, .waits = IN_HASTE | BUSY},
     {.run = clients_watch, .forget = clients_forget, .waits = IN_HASTE | BUSY | LOCKED},
+    {.run = bans_watch, .forget = bans_forget}, /* Its last look needs what the next forgets. */
     {.run = by_hand_watch, .forget = by_hand_forget, .waits = IN_HASTE | BUSY | LOCKED,
      .every_ms = BY_HAND_EVERY_MS},
     {.run = inheritance_watch, .forget = inheritance_forget, .waits = BUSY | LOCKED},

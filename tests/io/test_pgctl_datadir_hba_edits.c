@@ -1,11 +1,15 @@
 /* Which rules a pg_hba.conf has after the daemon has written it over an edit. */
 #include "pgctl/datadir/hba_edits_sys.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/file_sys.h"
+#include "pgctl/datadir/files_conf_sys.h"
+#include "pgctl/datadir/files_shared_sys.h"
 #include "pgctl/format/settings.h"
 #include "tests/lib/test.h"
 
@@ -292,6 +296,129 @@ static void test_a_file_without_marks_is_an_edit_only_under_a_running_server(voi
     assert_string_equal(write_over("", USUAL), USUAL);
 }
 
+static void test_a_tools_file_stays_as_it_is_until_a_rule_must_change(void **state)
+{
+    static const char own[] = "# Managed by a tool.\n" BAN USUAL OTHERS;
+    char generated[TEXT_SIZE];
+
+    (void)state;
+    edit.written = generate(USUAL OTHERS, generated);
+    (void)write_over(own, USUAL OTHERS);
+    assert_string_equal(file, own);
+    edit.written = NULL; /* The copy tells a new daemon what the base is. */
+    (void)write_over(own, USUAL OTHERS);
+    assert_string_equal(file, own);
+    assert_string_equal(write_over(own, USUAL APP), BAN USUAL APP);
+}
+
+static void test_only_the_newest_copies_stay(void **state)
+{
+    char pattern[FILES_PATH_SIZE];
+    char text[TEXT_SIZE];
+    glob_t found;
+
+    (void)state;
+    for (int i = 0; i < 20; i++) {
+        (void)snprintf(text, sizeof text, "host all u%d all reject\n" TYPO USUAL, i);
+        (void)merge(USUAL, text, USUAL);
+    }
+    text_print(pattern, sizeof pattern, "%s/pg_hba.conf.edited-*", edit.dir);
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    assert_int_equal(found.gl_pathc, 5);
+    assert_true(file_exists(edit.copy));
+    globfree(&found);
+}
+
+static void assert_file(const char *name, const char *expected)
+{
+    char text[TEXT_SIZE];
+    struct err err;
+
+    test_ok(file_read(name, text, sizeof text, NULL, &err), &err);
+    assert_string_equal(text, expected);
+}
+
+static void test_a_file_that_somebody_is_writing_is_left_alone(void **state)
+{
+    char generated[TEXT_SIZE];
+    char ident[] = SETTINGS_BANNER "map a b\n";
+    char ident_path[FILES_PATH_SIZE];
+    const struct files_settings settings = {
+        .hba = generate(USUAL BAN, generated),
+        .ident = ident,
+        .hba_edit = &edit,
+        .keep_signal = true};
+    FILE *scripts[2];
+    struct err err;
+
+    (void)state;
+    text_print(ident_path, sizeof ident_path, "%s/pg_ident.conf", edit.dir);
+    scripts[0] = fopen(path, "we");
+    scripts[1] = fopen(ident_path, "we");
+    for (size_t i = 0; i < 2; i++) {
+        assert_true(scripts[i] != NULL && fputs(LOCAL, scripts[i]) >= 0 && fflush(scripts[i]) == 0);
+    }
+    for (int is_closed = 0; is_closed < 2; is_closed++) {
+        edit.is_ident_deferred = false;
+        test_ok(files_write_settings(&files, &settings, &err), &err);
+        assert_true(edit.is_deferred && edit.is_ident_deferred);
+        assert_file(path, LOCAL);
+        assert_file(ident_path, LOCAL);
+        assert_true(is_closed || (fclose(scripts[0]) == 0 && fclose(scripts[1]) == 0));
+        edit.rest_ms = is_closed ? 0 : 3600000;
+    }
+    test_ok(files_write_settings(&files, &settings, &err), &err);
+    assert_file(path, generated);
+    assert_file(ident_path, ident);
+}
+
+static void test_a_file_is_compared_again_before_it_is_replaced(void **state)
+{
+    struct err err;
+
+    (void)state;
+    test_ok(file_replace(path, USUAL BAN, strlen(USUAL BAN), 0600, &err), &err);
+    assert_int_equal(
+        files_shared_replace(path, files_shared_sum(USUAL), LOCAL, 0600, &err), STATUS_REFUSED);
+    assert_file(path, USUAL BAN);
+    test_ok(files_shared_replace(path, files_shared_sum(USUAL BAN), LOCAL, 0600, &err), &err);
+    assert_file(path, LOCAL);
+}
+
+/* The processor time for a merge of that many new rejects, below a manual line that they pass. */
+static clock_t time_rejects(int count)
+{
+    static char next[1 << 20];
+    clock_t began;
+    struct text text;
+    struct err err;
+    char *merged;
+
+    (void)merge(USUAL, "host all all 10.9.0.0/16 trust\n" USUAL, USUAL);
+    test_ok(file_replace(path, file, strlen(file), 0600, &err), &err);
+    text_init(&text, next, sizeof next);
+    for (int i = 0; i < count; i++) {
+        text_addf(&text, "%shost all u%d all reject\n", i == 0 ? LOCAL : "", i);
+    }
+    text_add(&text, CLIENTS REPLICA);
+    hba_file_add_sum(&text);
+    began = clock();
+    test_ok(hba_edits_merge(&files, next, &edit, &merged, &err), &err);
+    began = clock() - began;
+    assert_null(strstr(strstr(merged, " trust\n"), " reject\n"));
+    free(merged);
+    return began;
+}
+
+/* Sixteen times the lines take 16 times as long in a linear merge, and 256 in a quadratic one. */
+static void test_the_work_grows_with_the_lines_and_not_with_their_square(void **state)
+{
+    const clock_t few = time_rejects(125);
+
+    (void)state;
+    assert_in_range(time_rejects(2000), 0, 64 * few);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -308,6 +435,11 @@ int main(void)
         TEST(test_members_of_unknown_addresses_get_each_rule_and_no_wider_one),
         TEST(test_a_file_of_0_7_0_keeps_its_edit),
         TEST(test_a_file_without_marks_is_an_edit_only_under_a_running_server),
+        TEST(test_a_tools_file_stays_as_it_is_until_a_rule_must_change),
+        TEST(test_only_the_newest_copies_stay),
+        TEST(test_a_file_that_somebody_is_writing_is_left_alone),
+        TEST(test_a_file_is_compared_again_before_it_is_replaced),
+        TEST(test_the_work_grows_with_the_lines_and_not_with_their_square),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

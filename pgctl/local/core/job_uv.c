@@ -50,6 +50,8 @@ static void job_free(struct job *job)
     free(job->settings.passfile);
     free(job->hba_edit.logins);
     free(job->hba_edit.written);
+    free(job->hba_edit.bans);
+    free(job->hba_edit.roles);
     free(job->text);
     free(job->memory);
     free(job->args);

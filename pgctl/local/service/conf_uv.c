@@ -25,7 +25,6 @@
 #include "pgctl/datadir/files_conf_sys.h"
 #include "pgctl/datadir/files_dir_sys.h"
 #include "pgctl/datadir/files_self_signed_sys.h"
-#include "pgctl/datadir/hba_names_sys.h"
 #include "pgctl/format/quote.h"
 #include "pgctl/format/settings.h"
 #include "pgctl/local/core/job_uv.h"
@@ -1230,7 +1229,7 @@ struct job *local_conf_job(struct local *local, job_next *next)
     if (pgparams->hba != NULL && !local->refused.hba) {
         begin(&text, CONF_BYTES);
         text_add(&text, SETTINGS_HBA_BANNER);
-        hba_names_add_lines(pgparams->hba, &text);
+        hba_add_rules(job, pgparams->hba, &text);
         hba_file_add_sum(&text);
         job->settings.hba = end(&text, &failed);
     }

@@ -10,6 +10,30 @@
 void hba_prepare_job(struct local *local, struct job *job);
 void hba_note_job(struct local *local, const struct job *job);
 
+/* Adds the lines of this list and of manual_rejects, for a job that is prepared. */
+void hba_add_rules(const struct job *job, const struct node *list, struct text *out);
+
+/* Sets the caller's part of `edit`, whose texts a job frees. `groups` has a line "+name" for each
+ * group of the daemon's roles, or is NULL. */
+void hba_describe(const struct local *local, const char *groups, struct hba_edit *edit);
+
+/* True if the daemon has generated the file for the running server. With the second, this node is
+ * also the primary or the standby leader. */
+bool hba_knows_file(const struct local *local);
+bool hba_leads(const struct local *local);
+
+/* Whether manual_rejects still has these lines. */
+bool hba_has_bans(const struct local *local, const char *bans);
+
+/* The first asks for another write. The second tells for how long one is due; 0: none is. */
+void hba_defer(struct local *local);
+uint64_t hba_overdue_ms(const struct local *local);
+
+/* Whether the last write has left the file with this hba_file_sum() as it is. With the second, that
+ * file also has just the rules of the settings. */
+bool hba_has_kept(const struct local *local, uint32_t sum);
+bool hba_is_as_set(const struct local *local, uint32_t sum);
+
 /* No edit may lock these members out. */
 void hba_set_members(struct local *local, const struct members *members);
 

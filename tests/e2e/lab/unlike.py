@@ -7,7 +7,7 @@ import threading
 
 CODES = {"postgresql_update_pending", "receiver_not_loaded", "restarts_for_update",
          "parameter_differs", "more_parameters_differ", "hba_edited", "own_hba_edited",
-         "hba_edit_set_aside", "hba_differs", "c_libraries_differ"}
+         "hba_edit_set_aside", "hba_reject_local", "hba_differs", "c_libraries_differ"}
 
 
 def seen_by(lab, name):

@@ -98,7 +98,7 @@ def test_take_reads_a_file_with_comments_in_latin_1(lab):
 
     said = take("# Büro\nhost all müller 192.0.2.0/24 reject\n").stderr
     assert "line 2: this rule is not valid UTF-8" in said and rules(lab) == RULES
-    done = take("# Büro\nhost all a 192.0.2.0/24 reject # Müller\n")
+    done = take("# Büro\nhost all a 192.0.2.0/24 md5 # Müller\n")
     assert done.returncode == 0, done
-    assert rules(lab) == ["host all a 192.0.2.0/24 reject", *RULES]
+    assert rules(lab) == ["host all a 192.0.2.0/24 md5", *RULES]
     lab.patch_config({"postgresql": {"pg_hba": RULES}})

@@ -33,6 +33,26 @@ def await_answer(lab, name, role, word):
     lab.wait_for(lambda: answer(lab, name, role) == word, f"{word} for {role} on {name}")
 
 
+def await_all(lab, role, word):
+    for name in lab.nodes:
+        await_answer(lab, name, role, word)
+
+
+def delete_line(lab, name, beginning):
+    lines = hba(lab, name).read_text().splitlines(keepends=True)
+    hba(lab, name).write_text("".join(line for line in lines if not line.startswith(beginning)))
+    lab.sql(name, "SELECT pg_reload_conf()")
+
+
+def settings(lab):
+    return lab.rest(lab.wait_for_primary(), "/config")[1]
+
+
+def switch_to(lab, name):
+    lab.ctl("switchover", "--candidate", name, "--force")
+    lab.wait_until_healthy()
+
+
 def restart_daemon(lab, name):
     """Returns when the new daemon has written the files."""
     with open(lab.nodes[name].data / "postgresql.conf", "r+") as file:
@@ -50,6 +70,8 @@ def discard_edits_afterwards(lab):
     yield lab
     for name in lab.nodes:
         hba(lab, name).unlink()
+    lab.patch_config({"manual_rejects": None})
+    for name in lab.nodes:
         lab.ctl("reload", name, "--force")
         await_answer(lab, name, "banned", "password")
     unlike.wait_for_none(lab)
@@ -74,6 +96,68 @@ def test_a_reject_survives_a_new_daemon_a_failover_and_a_clone(lab):
     lab.wait_until_healthy()
     assert [answer(lab, name, "banned") for name in lab.nodes] == ["rejects"] * 3
     assert [answer(lab, name, "guest") for name in (old, new)] == ["rejects", "password"]
+
+
+def test_a_reject_on_the_primary_spreads_and_so_does_its_removal(lab):
+    old, (new, other) = lab.wait_for_primary(), lab.replicas()
+    probe = lab.probe()
+    reader = lab.connect(dsn(lab.nodes[other].address))
+    lab.sql(old, "CREATE ROLE staff; CREATE ROLE temp; CREATE ROLE temps ROLE temp;"
+                 " GRANT staff TO replicator")
+    put_on_top(lab, old, REJECT, "host all guest all reject", "host all all 192.0.2.0/24 reject")
+    lab.sql(old, "SELECT pg_reload_conf()")
+    switch_to(lab, new)
+    await_all(lab, "banned", "rejects")
+    assert [name for name in lab.nodes if "192.0.2." in hba(lab, name).read_text()] == [old]
+    lab.wait_for(lambda: "[hba_edited]" in lab.ctl("list").stdout, "the edit in the list")
+
+    # A tool replaces the cluster's list, and a replica loses the line before it takes over.
+    rules = settings(lab)["postgresql"]["pg_hba"]
+    lab.patch_config({"postgresql": {"pg_hba": ["local all nobody reject", *rules]}})
+    lab.wait_for(lambda: "nobody" in hba(lab, old).read_text(), "the new list")
+    delete_line(lab, old, REJECT)
+    switch_to(lab, old)
+    await_all(lab, "banned", "rejects")
+
+    delete_line(lab, old, "host all guest")
+    await_all(lab, "guest", "password")
+    put_on_top(lab, old, "host all +temps all reject", "host replication +staff all reject")
+    lab.ctl("reload", old, "--force")
+    await_all(lab, "temp", "rejects")
+    assert unlike.wait_for(lab, "hba_reject_local", old)["subject"] == "+staff"
+    assert [line.split()[2] for line in settings(lab)["manual_rejects"]] == ["+temps", "banned"]
+    assert not reader.closed and reader.cursor().execute("SELECT 1") is None
+    reader.close()
+    probe.stop()
+    assert not lab.lost(probe)
+    lab.patch_config({"postgresql": {"pg_hba": rules}})
+
+
+def test_a_script_that_pauses_loses_no_rule_and_holds_up_no_switchover(lab):
+    name = lab.replicas()[0]
+    rules = settings(lab)["postgresql"]["pg_hba"]
+    own = "host all all 192.0.2.0/24 scram-sha-256"
+    with open(hba(lab, name), "w") as script:
+        print(*rules, sep="\n", file=script, flush=True)
+        lab.patch_config({"postgresql": {"pg_hba": [REJECT, *rules]}})
+        await_answer(lab, lab.wait_for_primary(), "banned", "rejects")
+        switch_to(lab, name)
+        print(own, file=script)
+    await_answer(lab, name, "banned", "rejects")
+    assert own in hba(lab, name).read_text()
+    lab.patch_config({"postgresql": {"pg_hba": rules}})
+
+
+def test_the_file_of_a_tool_stays_as_the_tool_has_written_it(lab):
+    name = lab.replicas()[0]
+    text = "\n".join(("# Managed by a tool.", REJECT, *settings(lab)["postgresql"]["pg_hba"], ""))
+    hba(lab, name).write_text(text)
+    lab.sql(name, "SELECT pg_reload_conf()")
+    lab.wait_for(lambda: any("Managed by" in copy.read_text() for copy in
+                             lab.nodes[name].raft.glob("pg_hba.conf.edited-????????")), "its copy")
+    restart_daemon(lab, name)
+    unlike.wait_for(lab, "hba_edited", name)
+    assert hba(lab, name).read_text() == text
 
 
 def test_edit_config_closes_a_hole_that_an_edit_has_opened(lab):

@@ -18,6 +18,7 @@
 #include "pgctl/local/service/hba_uv.h"
 
 #define MERGE_AGAIN_MS 60000
+#define OVERDUE_MS     30000
 
 struct reading {
     int64_t conf_wall_ms; /* When the server read its settings. */
@@ -131,7 +132,6 @@ static void ask_parameters(struct local *local, int64_t changed_ns)
 
 struct look_args {
     bool has_generated_hba;
-    struct hba_edit edit;
     enum hba_file_state state;
     int64_t changed_ns;
 };
@@ -150,7 +150,7 @@ static enum status work_look(struct job *job, struct err *err)
         args->state = HBA_FILE_AS_WRITTEN;
         return STATUS_OK;
     }
-    return hba_edits_look(&job->files, &args->edit, &args->state, err);
+    return hba_edits_look(&job->files, &job->hba_edit, &args->state, err);
 }
 
 static bool has_clusters_hba(const struct local *local)
@@ -187,16 +187,25 @@ static void ask_mistakes(struct local *local, uint32_t sum)
     }
 }
 
-/* Only this daemon knows the base of a file that was replaced whole, so it records that at once. An
- * edit may also lock out a member that has joined since the last write. */
-static bool needs_merge(struct local *local, enum hba_file_state state)
+/* A file that was replaced whole may lock out the members, and an edit may lock out one that has
+ * joined since the last write. Only a reload shows that a script has written all of its file. */
+static bool needs_merge(struct local *local, enum hba_file_state state, const struct hba_edit *edit)
 {
     const uint64_t merged_ms = local->by_hand->merged_ms;
 
-    return state != HBA_FILE_AS_WRITTEN && !local->dynamic.pause && !local->busy &&
-           !local_is_writing_files(local) &&
-           (merged_ms == 0 || time_since(clock_boot_ms(), merged_ms) >= MERGE_AGAIN_MS) &&
-           (state == HBA_FILE_NO_SUM || hba_has_old_members(local));
+    if (local->busy || local_is_writing_files(local) ||
+        (merged_ms != 0 && time_since(clock_boot_ms(), merged_ms) < MERGE_AGAIN_MS)) {
+        return false;
+    }
+    if (hba_overdue_ms(local) != 0) {
+        return true;
+    }
+    if (state == HBA_FILE_AS_WRITTEN || local->dynamic.pause || edit->is_deferred) {
+        return false;
+    }
+    return hba_has_old_members(local) ||
+           (state == HBA_FILE_NO_SUM && !hba_has_kept(local, edit->sum) &&
+            edit->written_wall_ms <= local->up.memory.conf_load_wall_ms);
 }
 
 static void after_merge(struct local *local, struct job *job)
@@ -206,12 +215,15 @@ static void after_merge(struct local *local, struct job *job)
         return;
     }
     local->by_hand->merged_ms = 0;
-    edits_reload(local);
+    if (hba_overdue_ms(local) == 0) { /* PostgreSQL must not load half a file. */
+        edits_reload(local);
+    }
 }
 
 static void after_look(struct local *local, struct job *job)
 {
     const struct look_args *args = job_args(job, sizeof *args);
+    const struct hba_edit *edit = &job->hba_edit;
     struct findings found = {0};
 
     local->by_hand->is_looking = false;
@@ -224,16 +236,19 @@ static void after_look(struct local *local, struct job *job)
     local->by_hand->has_failed = job->status != STATUS_OK;
     if (args->state == HBA_FILE_SET_ASIDE) {
         findings_add(&found, FINDING_HBA_EDIT_SET_ASIDE, local->conf->name);
-    } else if (args->state != HBA_FILE_AS_WRITTEN) {
+    } else if (args->state != HBA_FILE_AS_WRITTEN && !hba_is_as_set(local, edit->sum)) {
         findings_add(
             &found, has_clusters_hba(local) ? FINDING_HBA_EDITED : FINDING_OWN_HBA_EDITED,
             local->conf->name);
     }
-    if (needs_merge(local, args->state)) {
+    if (hba_overdue_ms(local) >= OVERDUE_MS && local->by_hand->merged_ms == 0) {
+        findings_add(&found, FINDING_HBA_WRITE_WAITS);
+    }
+    if (needs_merge(local, args->state, edit)) {
         local->by_hand->merged_ms = clock_boot_ms();
         local_write_files(local, after_merge);
     } else if (args->state != HBA_FILE_AS_WRITTEN) {
-        ask_mistakes(local, args->edit.sum);
+        ask_mistakes(local, edit->sum);
     }
     (void)problem_tell(local, TOPIC_BY_HAND, &found);
     ask_parameters(local, args->changed_ns);
@@ -242,13 +257,15 @@ static void after_look(struct local *local, struct job *job)
 void by_hand_watch(struct local *local)
 {
     struct look_args args = {.has_generated_hba = local->conf_files->has_generated_hba};
+    struct job *job;
 
     if (local->by_hand->is_looking || local_is_writing_files(local)) {
         return;
     }
-    text_copy_cut(args.edit.dir, sizeof args.edit.dir, local->conf->raft.data_dir);
+    job = JOB_NEW(local, work_look, after_look, args);
+    hba_describe(local, NULL, &job->hba_edit);
     local->by_hand->is_looking = true;
-    job_submit(JOB_NEW(local, work_look, after_look, args));
+    job_submit(job);
 }
 
 void by_hand_forget(struct local *local)

@@ -30,6 +30,7 @@
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgctl/local/service/hba_uv.h"
 #include "pgctl/sql/hostaddr_sys.h"
 
 LOCAL_STATE(edits);
@@ -251,7 +252,9 @@ static bool takes_reload(const struct local *local)
 
 static void after_hba_names(struct local *local, struct job *job)
 {
-    if (job->status != STATUS_OK) {
+    if (job->status == STATUS_REFUSED) {
+        hba_defer(local);
+    } else if (job->status != STATUS_OK) {
         log_error("%s; fix this, then run reload", job->err.text);
     } else if (takes_reload(local)) {
         local_signal_reload(local);

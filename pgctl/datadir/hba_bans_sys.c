@@ -1,0 +1,516 @@
+#include "pgctl/datadir/hba_bans_sys.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistr.h>
+
+#include "base/assert.h"
+#include "conf/hba.h"
+#include "pgfiles/hba_overlap.h"
+
+#define ADDED_ON  " # added on "
+#define BELOW     ", below: "
+#define LINE_SIZE (HBA_BAN_BYTES + 1)
+
+/* --- Lists of rules. --- */
+
+struct item {
+    const char *text;     /* Without continuations. */
+    struct hba_rule rule; /* Without the comment. */
+    uint64_t id;
+    bool is_marked; /* Each function says what this means. */
+};
+
+struct list {
+    char *bytes;
+    struct item *items; /* Rules, and lines that are set aside. */
+    size_t count;
+    struct hba_ids ids;
+};
+
+static struct list read_list(const char *text, uint32_t major)
+{
+    struct hba_reader reader = hba_reader_begin(text, major);
+    struct list list = {.bytes = malloc(strlen(text) + 1)};
+    struct hba_span span;
+    size_t size = 0;
+
+    ASSERT(list.bytes != NULL);
+    while (hba_file_next_line(&reader, &span)) {
+        char *copy = &list.bytes[span.text - text];
+
+        hba_join(span, copy);
+        span = hba_without_comment(hba_first_line(copy, major).span);
+        if (span.length == 0 && !hba_file_is_set_aside(copy)) {
+            continue;
+        }
+        if (list.count == size) {
+            size = 2 * size + 64;
+            list.items = reallocarray(list.items, size, sizeof *list.items);
+            ASSERT(list.items != NULL);
+        }
+        list.items[list.count] =
+            (struct item){.text = copy, .rule = hba_rule_parse(span), .id = hba_file_rule_id(span)};
+        hba_ids_add(&list.ids, list.items[list.count].id, list.count);
+        list.count++;
+    }
+    hba_ids_sort(&list.ids);
+    return list;
+}
+
+static void free_list(struct list *list)
+{
+    free(list->ids.items);
+    free(list->items);
+    free(list->bytes);
+}
+
+static bool has(const struct hba_ids *ids, uint64_t id)
+{
+    return hba_ids_find(ids, id) != HBA_NOWHERE;
+}
+
+static bool is_mistake(const struct item *item)
+{
+    return item->rule.kind == HBA_KIND_INVALID || hba_file_is_set_aside(item->text);
+}
+
+static bool admits(const struct item *item)
+{
+    return item->rule.kind == HBA_KIND_RULE && !hba_rule_rejects(&item->rule);
+}
+
+/* It leaves out the options, which may have a password. */
+static void add_rule(const struct hba_rule *rule, struct hba_span users, struct text *out)
+{
+    const struct hba_span fields[] = {rule->type_field,   rule->databases,    users,
+                                      rule->address.host, rule->address.mask, rule->method};
+
+    for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
+        text_add(out, i == 0 || fields[i].length == 0 ? "" : " ");
+        text_add_bytes(out, fields[i].text, fields[i].length);
+    }
+}
+
+/* --- The comment of a stored ban. --- */
+
+static const char *comment_of(const struct item *ban)
+{
+    return &ban->rule.line.text[ban->rule.line.length];
+}
+
+/* The id of the rule above it; 0: it comes first. */
+static uint64_t read_anchor(const struct item *ban)
+{
+    const char *below = strstr(comment_of(ban), BELOW);
+
+    return below == NULL
+               ? 0
+               : hba_file_rule_id(hba_first_line(&below[strlen(BELOW)], ban->rule.line.major).span);
+}
+
+static size_t measure_origin(const struct item *ban)
+{
+    const char *below = strstr(comment_of(ban), BELOW);
+
+    return below == NULL ? strlen(comment_of(ban)) : (size_t)(below - comment_of(ban));
+}
+
+static bool was_added_on(const struct item *ban, const char *node)
+{
+    return text_starts_with(comment_of(ban), ADDED_ON) &&
+           measure_origin(ban) == strlen(ADDED_ON) + strlen(node) &&
+           text_starts_with(&comment_of(ban)[strlen(ADDED_ON)], node);
+}
+
+/* --- The logins of the members and the daemon. --- */
+
+static bool is_own_role(const struct hba_edit *edit, struct hba_span word)
+{
+    char line[LINE_SIZE];
+    struct text text;
+
+    text_init(&text, line, sizeof line);
+    text_add(&text, "\n");
+    hba_add_word(&text, word);
+    text_add(&text, "\n");
+    return strstr(edit->roles, line) != NULL;
+}
+
+/* The daemon logs in to each database, so only the address counts. */
+static bool reaches(const struct hba_rule *ban, const char *logins)
+{
+    struct hba_reader reader = hba_reader_begin(logins, ban->line.major);
+    struct hba_line line;
+
+    while (hba_next_line(&reader, &line)) {
+        struct hba_rule login = hba_rule_parse(line.span);
+
+        login.databases = ban->databases;
+        login.users = ban->users;
+        if (hba_rules_overlap(ban, &login) != HBA_APART) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool locks_out(const struct hba_edit *edit, const struct hba_rule *ban, struct hba_span word)
+{
+    static const char here[] = "local all all reject\n"
+                               "host all all 127.0.0.1/32 reject\n"
+                               "host all all ::1/128 reject\n";
+
+    return is_own_role(edit, word) && (reaches(ban, here) || reaches(ban, edit->logins));
+}
+
+/* Adds the roles that may be banned, with commas. False if it has left one out. */
+static bool add_safe_roles(
+    const struct hba_edit *edit, const struct hba_rule *ban, struct text *out)
+{
+    struct hba_span rest = ban->users;
+    bool has_all = true;
+
+    for (struct hba_span word = hba_take_word(&rest); word.length > 0;
+         word = hba_take_word(&rest)) {
+        if (locks_out(edit, ban, word)) {
+            has_all = false;
+        } else {
+            text_add(out, out->length == 0 ? "" : ",");
+            text_add_bytes(out, word.text, word.length);
+        }
+    }
+    return has_all;
+}
+
+/* --- The file of each node. --- */
+
+/* The place of the rule that the ban follows, plus 1. That rule may have got another method. */
+static size_t find_place(const struct list *rules, const struct item *ban)
+{
+    const uint64_t anchor = read_anchor(ban);
+    const struct hba_ids akin = hba_ids_akin(&rules->ids, anchor);
+    size_t at = hba_ids_find(&rules->ids, anchor);
+
+    for (size_t i = 0; anchor != 0 && !has(&rules->ids, anchor) && i < akin.count; i++) {
+        if (akin.items[i].at < at && admits(&rules->items[akin.items[i].at])) {
+            at = akin.items[i].at;
+        }
+    }
+    return at == HBA_NOWHERE ? 0 : at + 1;
+}
+
+/* The ids of the result are the places, plus 1. */
+static struct hba_ids place_bans(
+    const struct hba_edit *edit, const struct list *rules, const struct list *bans)
+{
+    struct hba_ids places = {.count = 0};
+
+    for (size_t i = 0; i < bans->count; i++) {
+        char unused[1];
+        struct text roles;
+
+        text_init(&roles, unused, sizeof unused);
+        if (hba_is_ban(&bans->items[i].rule) &&
+            add_safe_roles(edit, &bans->items[i].rule, &roles)) {
+            hba_ids_add(&places, find_place(rules, &bans->items[i]) + 1, i);
+        }
+    }
+    hba_ids_sort(&places);
+    return places;
+}
+
+void hba_bans_insert(const struct hba_edit *edit, const char *rules, struct text *out)
+{
+    struct list list = read_list(rules, HBA_MAJOR_UNKNOWN);
+    struct list bans = read_list(edit->bans, HBA_MAJOR_UNKNOWN);
+    struct hba_ids places = place_bans(edit, &list, &bans);
+    const char *rest = rules;
+
+    for (size_t i = 0; i < places.count; i++) {
+        const struct hba_rule *ban = &bans.items[places.items[i].at].rule;
+        const size_t place = places.items[i].id - 1;
+
+        if (place > 0) {
+            const size_t offset = (size_t)(list.items[place - 1].text - list.bytes);
+            struct hba_reader reader = hba_reader_begin(&rules[offset], HBA_MAJOR_UNKNOWN);
+            struct hba_line line;
+
+            (void)hba_next_line(&reader, &line);
+            text_add_bytes(out, rest, (size_t)(reader.rest - rest));
+            rest = reader.rest;
+        }
+        add_rule(ban, ban->users, out);
+        text_add(out, HBA_BAN_MARK "\n");
+    }
+    text_add(out, rest);
+    free(places.items);
+    free_list(&bans);
+    free_list(&list);
+}
+
+/* --- The file of the primary. --- */
+
+struct survey {
+    const struct hba_edit *edit;
+    struct list file; /* A marked line is an exception of the user's on which clients may rely. */
+    struct list bans; /* A marked ban is in the output. */
+    struct hba_ids written;
+    struct hba_ids recorded; /* At the end of the file. */
+    bool is_sound;           /* The file is whole, and has no mistake. */
+    size_t *admitting;       /* The places of the lines above the present one that admit. */
+    size_t admitting_count;
+    struct hba_spread result;
+};
+
+static bool is_setting(const struct survey *survey, uint64_t id)
+{
+    return has(&survey->written, id) && !has(&survey->bans.ids, id);
+}
+
+/* A file is written from the top, so it is whole if it has the ids or the last rule. */
+static bool is_whole(const struct survey *survey)
+{
+    const struct hba_id *last = NULL;
+
+    for (size_t i = 0; i < survey->written.count; i++) {
+        const struct hba_id *one = &survey->written.items[i];
+
+        if (is_setting(survey, one->id) && (last == NULL || one->at > last->at)) {
+            last = one;
+        }
+    }
+    return survey->recorded.count > 0 || (last != NULL && has(&survey->file.ids, last->id));
+}
+
+static struct survey begin_survey(const struct hba_edit *edit, const char *file, uint32_t major)
+{
+    struct survey survey = {
+        .edit = edit,
+        .file = read_list(file, major),
+        .bans = read_list(edit->bans, major),
+        .written = hba_ids_read(edit->written),
+        .recorded = hba_ids_read(file),
+    };
+
+    survey.is_sound = is_whole(&survey);
+    for (size_t i = 0; i < survey.file.count; i++) {
+        survey.is_sound = survey.is_sound && !is_mistake(&survey.file.items[i]);
+    }
+    return survey;
+}
+
+static void end_survey(struct survey *survey)
+{
+    free_list(&survey->file);
+    free_list(&survey->bans);
+    free(survey->written.items);
+    free(survey->recorded.items);
+    free(survey->admitting);
+}
+
+static bool is_missing(const struct survey *survey, const struct item *ban)
+{
+    return has(&survey->written, ban->id) && !has(&survey->file.ids, ban->id);
+}
+
+static bool is_lifted(const struct survey *survey, const struct item *ban)
+{
+    return survey->edit->may_lift && survey->is_sound && is_missing(survey, ban) &&
+           (has(&survey->recorded, ban->id) || was_added_on(ban, survey->edit->node));
+}
+
+struct hba_ids hba_bans_find_lifted(const struct hba_edit *edit, const char *file, uint32_t major)
+{
+    struct hba_ids lifted = {.count = 0};
+    struct survey survey;
+
+    if (!edit->may_lift || edit->written == NULL || edit->bans[0] == '\0') {
+        return lifted;
+    }
+    survey = begin_survey(edit, file, major);
+    for (size_t i = 0; i < survey.bans.count; i++) {
+        if (is_lifted(&survey, &survey.bans.items[i])) {
+            hba_ids_add(&lifted, survey.bans.items[i].id, i);
+        }
+    }
+    hba_ids_sort(&lifted);
+    end_survey(&survey);
+    return lifted;
+}
+
+/* The other nodes lack this line of the user's, but may admit its clients by their settings. A line
+ * for all roles is rarely meant as an exception, so it counts only if that is certain. */
+static bool is_relied_on(const struct survey *survey, size_t at)
+{
+    const struct hba_rule *own = &survey->file.items[at].rule;
+    const enum hba_overlap least = hba_rule_lists_all_users(own) ? HBA_SHARED : HBA_UNCERTAIN;
+
+    for (size_t i = at + 1; i < survey->file.count; i++) {
+        const struct item *item = &survey->file.items[i];
+
+        if (admits(item) && is_setting(survey, item->id) &&
+            hba_rules_overlap(own, &item->rule) >= least) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The nearest line above that admits some of the logins: a marked one, or one of the settings. */
+static const struct item *find_exception(
+    const struct survey *survey, const struct hba_rule *ban, bool is_marked)
+{
+    for (size_t i = survey->admitting_count; i-- > 0;) {
+        const struct item *item = &survey->file.items[survey->admitting[i]];
+
+        if (item->is_marked == is_marked && hba_rules_overlap(&item->rule, ban) != HBA_APART) {
+            return item;
+        }
+    }
+    return NULL;
+}
+
+static void add_anchor(const struct survey *survey, const struct hba_rule *ban, struct text *out)
+{
+    const struct item *anchor = find_exception(survey, ban, false);
+
+    if (anchor != NULL) {
+        text_add(out, BELOW);
+        add_rule(&anchor->rule, anchor->rule.users, out);
+    }
+    text_add(out, "\n");
+}
+
+/* A ban follows its line in the file. A tool's own file makes this node the origin. */
+static void renew(
+    struct survey *survey, const struct item *line, struct item *ban, struct text *out)
+{
+    const size_t start = out->length;
+
+    if (ban->is_marked || !survey->is_sound || !survey->edit->may_lift ||
+        !survey->edit->has_written_bans) {
+        return;
+    }
+    ban->is_marked = true;
+    text_add_bytes(out, ban->text, (size_t)(comment_of(ban) - ban->text));
+    if (measure_origin(ban) == 0 ||
+        (survey->recorded.count == 0 && !text_ends_with(line->text, HBA_BAN_MARK))) {
+        text_addf(out, ADDED_ON "%s", survey->edit->node);
+    } else {
+        text_add_bytes(out, comment_of(ban), measure_origin(ban));
+    }
+    add_anchor(survey, &line->rule, out);
+    survey->result.changed += out->length - start != strlen(ban->text) + 1 ||
+                              !text_starts_with(&out->data[start], ban->text);
+}
+
+static void keep_local(struct survey *survey, const struct item *line, const char *why)
+{
+    char roles[LINE_SIZE];
+
+    if (survey->result.why_local == NULL) {
+        const bool is_text =
+            u8_check((const uint8_t *)line->rule.users.text, line->rule.users.length) == NULL;
+
+        text_print(
+            roles, sizeof roles, "%.*s", (int)line->rule.users.length, line->rule.users.text);
+        text_copy_short(
+            survey->result.local_roles, sizeof survey->result.local_roles,
+            is_text ? roles : "a role");
+        survey->result.why_local = why;
+    }
+}
+
+static const char *find_obstacle(const struct survey *survey, const struct hba_rule *rule)
+{
+    if (!hba_is_ban(rule) ||
+        u8_check((const uint8_t *)rule->line.text, rule->line.length) != NULL) {
+        return "it has a file, a pattern or an option, is too long, or is not valid UTF-8";
+    }
+    if (find_exception(survey, rule, true) != NULL) {
+        return "the other nodes lack a manual exception above it, and would reject those clients";
+    }
+    return NULL;
+}
+
+static void add_new(struct survey *survey, const struct item *line, struct text *out)
+{
+    const char *obstacle = find_obstacle(survey, &line->rule);
+    char bytes[2][LINE_SIZE];
+    struct text roles;
+    struct text ban;
+    uint64_t id;
+
+    if (obstacle != NULL) {
+        keep_local(survey, line, obstacle);
+        return;
+    }
+    if (!survey->edit->knows_groups && hba_word_has(line->rule.users, '+')) {
+        survey->result.needs_groups = true;
+        return;
+    }
+    text_init(&roles, bytes[0], LINE_SIZE);
+    text_init(&ban, bytes[1], LINE_SIZE);
+    if (!add_safe_roles(survey->edit, &line->rule, &roles)) {
+        keep_local(survey, line, "it could lock out the members or the daemon");
+    }
+    add_rule(&line->rule, (struct hba_span){roles.data, roles.length, line->rule.line.major}, &ban);
+    id = hba_file_rule_id(hba_first_line(ban.data, line->rule.line.major).span);
+    if (roles.length > 0 && !has(&survey->bans.ids, id) && !has(&survey->written, id)) {
+        text_addf(out, "%s" ADDED_ON "%s", ban.data, survey->edit->node);
+        add_anchor(survey, &line->rule, out);
+        survey->result.changed++;
+    }
+}
+
+/* An older file may have rules that the settings have dropped, or a ban that is to come back. */
+static bool is_users(const struct survey *survey, const struct item *line)
+{
+    return !has(&survey->written, line->id) &&
+           (!has(&survey->recorded, line->id) || text_ends_with(line->text, HBA_BAN_MARK));
+}
+
+static void visit(struct survey *survey, size_t at, struct text *out)
+{
+    struct item *line = &survey->file.items[at];
+    const size_t stored = hba_ids_find(&survey->bans.ids, line->id);
+
+    if (admits(line)) {
+        line->is_marked = !is_setting(survey, line->id) && is_relied_on(survey, at);
+        if (line->is_marked || is_setting(survey, line->id)) {
+            survey->admitting[survey->admitting_count++] = at;
+        }
+    } else if (stored != HBA_NOWHERE) {
+        renew(survey, line, &survey->bans.items[stored], out);
+    } else if (
+        hba_rule_rejects(&line->rule) && !hba_rule_lists_all_users(&line->rule) &&
+        is_users(survey, line) && hba_ids_find(&survey->file.ids, line->id) == at) {
+        add_new(survey, line, out);
+    }
+}
+
+struct hba_spread hba_bans_spread(
+    const struct hba_edit *edit, const char *file, uint32_t major, struct text *out)
+{
+    struct survey survey = begin_survey(edit, file, major);
+
+    survey.admitting = calloc(survey.file.count + 1, sizeof *survey.admitting);
+    ASSERT(survey.admitting != NULL);
+    /* A mistake may be meant as an exception from the rejects below it. */
+    for (size_t i = 0; i < survey.file.count && !is_mistake(&survey.file.items[i]); i++) {
+        visit(&survey, i, out);
+    }
+    for (size_t i = 0; i < survey.bans.count; i++) {
+        const struct item *ban = &survey.bans.items[i];
+
+        if (is_lifted(&survey, ban)) {
+            survey.result.lifted++;
+        } else if (!ban->is_marked) {
+            survey.result.lacks_ban |= is_missing(&survey, ban) && survey.is_sound;
+            text_addf(out, "%s\n", ban->text);
+        }
+    }
+    end_survey(&survey);
+    return survey.result;
+}
