@@ -166,10 +166,33 @@ static void test_tls_is_demanded_if_no_other_line_admits_over_tcp(void **state)
     assert_false(hba_demands_tls(NULL));
 }
 
+static void test_manual_rejects_takes_only_rejects_that_name_roles(void **state)
+{
+    static const char *const lists[] = {
+        "['host all bob,+temps all reject # added on n1']",
+        "['host all bob all md5']",
+        "['host all all all reject']",
+        "['host all @file all reject']",
+        "['host all /^a all reject']",
+        "['host all bob 10.0.0.1 reject']",
+        "[\"local all bob reject\\nlocal all all trust\"]"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+        struct problems *problems = test_calloc(1, sizeof *problems);
+
+        problems_init(problems);
+        hba_check_bans(settings_parse(settings_new(), lists[i]), problems);
+        assert_int_equal(problems->count, i > 0);
+        test_free(problems);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_tls_is_demanded_if_no_other_line_admits_over_tcp),
+        cmocka_unit_test(test_manual_rejects_takes_only_rejects_that_name_roles),
         cmocka_unit_test(test_a_file_is_read_line_by_line),
         cmocka_unit_test(test_a_line_that_postgresql_refuses_is_told),
         cmocka_unit_test(test_an_example_has_the_mask_that_postgresql_wants),
