@@ -141,7 +141,8 @@ static bool is_too_isolated(const struct health_query *query, const struct ha_he
 static bool is_replica(const struct health_query *query, const struct ha_health *health)
 {
     return health->replica && health->running && !health->cut_off && !health->noloadbalance &&
-           !health->lease && !health->wrong_rows && !is_too_isolated(query, health) &&
+           !health->lease && !health->wrong_rows && !health->replay_stale &&
+           !is_too_isolated(query, health) &&
            !(query->has_lag &&
              is_behind(health->leader_lsn, health->replayed_lsn, query->lag_bytes)) &&
            (query->replication_state == NULL ||
@@ -154,10 +155,10 @@ static bool is_synchronous(
     return is_listed && health->cluster_known && is_replica(query, health);
 }
 
-/* The one that the others follow. */
+/* The one that the others follow, if it can serve reads. */
 static bool leads(const struct ha_health *health)
 {
-    return health->primary || health->standby_leader;
+    return health->primary || (health->standby_leader && !health->replay_stale);
 }
 
 static bool are_to_wait(const struct health_query *query, const struct ha_health *health)
@@ -221,8 +222,8 @@ uint32_t health_readiness(const struct health_query *query, const struct ha_heal
     if (health->lease) {
         return 200;
     }
-    if (!health->running || !health->streaming || is_too_isolated(query, health) ||
-        (!health->cluster_known && health->leader_lsn == 0)) {
+    if (!health->running || !health->streaming || health->replay_stale ||
+        is_too_isolated(query, health) || (!health->cluster_known && health->leader_lsn == 0)) {
         return 503;
     }
     return is_behind(health->leader_lsn, lsn, limit_bytes) ? 503 : 200;

@@ -526,6 +526,8 @@ static json_t *make_member(const struct show *show, const struct ha_member_view 
     put_if(item, "has_failover_slots", status->has_failover_slots);
     put_if(item, "has_consumed_slots", status->slots_consumed);
     put_if(item, "lacks_slot_copy", !member->leader && status->slots_unready);
+    put_if(item, "replay_hangs", member->fresh && status->replay_hangs);
+    put_if(item, "takes_no_reads", status->noloadbalance);
     put_risked_slots(item, &status->risked_slots);
     if (!member->leader && status->upstream != 0) {
         put_upstream(item, show->view, status->upstream);

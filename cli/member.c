@@ -107,6 +107,24 @@ bool member_has_role(const struct node *member, const char *role)
     return !member_is_leader(member) && !text_equal(has, "witness");
 }
 
+bool member_takes_no_reads(const struct node *member)
+{
+    return member_flag(member, "takes_no_reads") ||
+           member_flag(tree_child(member, "tags"), "noloadbalance");
+}
+
+bool member_replay_hangs(const struct node *member)
+{
+    return member_flag(member, "replay_hangs");
+}
+
+bool member_serves_as(const struct node *member, const char *role)
+{
+    return member_has_role(member, role) &&
+           (member_is_leader(member) ||
+            !(member_takes_no_reads(member) || member_replay_hangs(member)));
+}
+
 const char *member_why_no_candidate(const struct node *member)
 {
     return member_is_leader(member) ? "is already the leader"

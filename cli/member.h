@@ -41,6 +41,16 @@ bool member_is_role(const char *role);
 /* True if the member has the role that a user named. The role is one of those above. */
 bool member_has_role(const struct node *member, const char *role);
 
+/* True if it is tagged noloadbalance or is delayed, so that no reader is sent there in any role. */
+bool member_takes_no_reads(const struct node *member);
+
+/* True if it still receives WAL, but has stopped replaying it. */
+bool member_replay_hangs(const struct node *member);
+
+/* As member_has_role(), for a command that chooses a server to read from now. It leaves out the
+ * replicas above. */
+bool member_serves_as(const struct node *member, const char *role);
+
 /* True if it tells where its WAL ends. The lag counts from the end of the last primary, as far as
  * that is known. */
 bool member_has_lag(const struct node *member);

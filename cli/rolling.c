@@ -14,14 +14,20 @@
 #define STILL_MS   300000 /* It may have much WAL to replay first, so only standstill counts. */
 #define NAMES_SIZE 2048
 
+/* A replica whose replay hangs goes first, because it cannot stand in for another one. */
+static int turn_of(const struct node *member)
+{
+    return member_is_leader(member) ? 2 : member_replay_hangs(member) ? 0 : 1;
+}
+
 /* The replicas in their order, and then the leader. A witness has nothing to restart, and says so
  * only if it alone is asked. */
 static void order(const struct selection *selection, struct selection *ordered)
 {
     ordered->count = 0;
-    for (int leaders = 0; leaders <= 1; leaders++) {
+    for (int turn = 0; turn <= 2; turn++) {
         for (uint32_t i = 0; i < selection->count; i++) {
-            if (member_is_leader(selection->members[i]) == (leaders == 1) &&
+            if (turn_of(selection->members[i]) == turn &&
                 (selection->count == 1 || !member_is_witness(selection->members[i]))) {
                 ordered->members[ordered->count++] = selection->members[i];
             }

@@ -314,7 +314,9 @@ ROW(RESTARTS_FOR_UPDATE, REPLICATION, WARNING, 0,
     "wait until it streams")
 ROW(REPLAY_STANDS, REPLICATION, WARNING, 0,
     "its WAL replay is stalled, so it could not take over quickly",
-    "check its disks, and look for queries that block replay")
+    "check its disks, and look for queries that block replay; otherwise run "
+    CTL("restart {member}") "; if it stalls again, install the same minor version on all nodes, "
+    "and rebuild it with reinit")
 ROW(STREAM_SILENT, REPLICATION, WARNING, 0,
     "it is connected, but receives no WAL although the primary is writing",
     "check the network, its disk, and its WAL sender")

@@ -272,6 +272,7 @@ static void add(
     candidate->replay_ms = replay_left_ms(status);
     candidate->replays_long =
         status->in_recovery && (status->replay_stands || candidate->replay_ms >= REPLAY_LONG_MS);
+    candidate->replay_hangs = status->replay_hangs;
     candidate->lacks_slots = status->slots_unready;
     candidate->slots_late = status->slots_late;
     candidate->flawed = peers_find_flawed(ha, node, status);
@@ -399,9 +400,12 @@ bool candidates_outrun(const struct ha *ha, uint64_t primary, struct pg_position
 }
 
 /* A standby need not stream any more: a server that hangs may send nothing. And no subscriber gets
- * anything here either. */
+ * anything here either. A standby whose replay hangs is worth a try only if this server serves
+ * nobody. */
 bool candidates_have_replacement(const struct ha *ha)
 {
+    const bool is_lost = ha_is_mine(ha) &&
+                         (ha->facts.unfit == PG_UNFIT_SILENT || ha->facts.unfit == PG_UNFIT_BROKEN);
     struct choose_input input;
 
     candidates_find(ha, CHOOSE_SERVING, &input);
@@ -412,7 +416,8 @@ bool candidates_have_replacement(const struct ha *ha)
                                       input.candidates[i].marker_epoch == ha->cluster.last.parent;
 
         if ((why_not == CHOOSE_ELIGIBLE || why_not == CHOOSE_NOT_STREAMING ||
-             why_not == CHOOSE_NO_FOLLOWER || why_not == CHOOSE_NO_SLOTS || is_before_marker) &&
+             why_not == CHOOSE_NO_FOLLOWER || why_not == CHOOSE_NO_SLOTS || is_before_marker ||
+             (why_not == CHOOSE_REPLAY_HANGS && is_lost)) &&
             choose_lag(&input, &input.candidates[i]) <= ha->dynamic.maximum_lag_bytes) {
             return true;
         }

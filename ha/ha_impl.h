@@ -632,6 +632,8 @@ uint64_t rounds_next_doubt_ms(const struct ha *ha);
 
 /* status.c */
 void status_fill(const struct ha *ha, struct ha_status *status);
+/* The tag noloadbalance is set, or recovery_min_apply_delay implies it. */
+bool status_takes_no_reads(const struct ha *ha);
 void status_receive(struct ha *ha, const struct ha_message *message);
 void status_tick(struct ha *ha);
 void status_peer_down(struct ha *ha, uint64_t node);

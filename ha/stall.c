@@ -71,6 +71,7 @@ bool stall_holds_log(const struct ha *ha)
 /* Replay that waits for WAL that it has is told elsewhere, with its own remedy (missing_uv.c). */
 bool stall_holds_replay_for_long(const struct ha *ha)
 {
-    return time_has_lasted(ha->replay_stall.since_ms, REPLAY_TOLD_MS, ha->now_ms) &&
-           !ha->facts.replay_delayed && !ha->facts.replay_paused && !ha->facts.replay_idle;
+    return replay_hangs(&ha->pace) ||
+           (time_has_lasted(ha->replay_stall.since_ms, REPLAY_TOLD_MS, ha->now_ms) &&
+            !ha->facts.replay_delayed && !ha->facts.replay_paused && !ha->facts.replay_idle);
 }

@@ -152,6 +152,7 @@ static void fill_postgres(const struct ha *ha, struct ha_status *status)
     text_copy_cut(
         status->archive_gap, sizeof status->archive_gap, facts->writable ? facts->archive_gap : "");
     status->replay_stands = stall_holds_replay(ha);
+    status->replay_hangs = replay_hangs(&ha->pace);
     status->replay_held = replay_is_held(facts);
     status->replay_rate = ha->pace.rate;
     status->replay_stood_ms = stall_replay_stood_ms(ha);
@@ -200,6 +201,12 @@ static uint64_t find_patient_request(const struct ha *ha)
     return id;
 }
 
+bool status_takes_no_reads(const struct ha *ha)
+{
+    return ha->settings.noloadbalance ||
+           (ha->facts.has_apply_delay && !ha->settings.balances_if_delayed);
+}
+
 void status_fill(const struct ha *ha, struct ha_status *status)
 {
     const struct ha_settings *settings = &ha->settings;
@@ -229,7 +236,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .novote = settings->novote,
         .nofailover = settings->nofailover,
         .failover_priority = settings->failover_priority,
-        .noloadbalance = settings->noloadbalance,
+        .noloadbalance = status_takes_no_reads(ha),
         .clonefrom = settings->clonefrom,
         .nosync =
             settings->nosync || settings->nostream || cascade_is_wanted(ha) || ha->reinit.wanted,

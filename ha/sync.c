@@ -147,6 +147,10 @@ static bool is_better(const struct ha *ha, uint64_t a, uint64_t b, bool serves)
     if (ha->cluster.phase == CLUSTER_REVOKED && one->pledged_epoch != other->pledged_epoch) {
         return one->pledged_epoch > other->pledged_epoch;
     }
+    /* It could not take over, and only it would be known to have all commits. */
+    if (one->replay_hangs != other->replay_hangs) {
+        return other->replay_hangs;
+    }
     /* With synchronous_commit: remote_apply nothing would be acknowledged. */
     if (one->replay_paused != other->replay_paused) {
         return other->replay_paused;
@@ -173,7 +177,7 @@ static bool would_hold_up_commits(const struct ha *ha, uint64_t node, bool serve
 {
     const struct ha_status *status = ha_known_status(ha, node);
 
-    return ha_silent_ms(ha, node) >= SILENT_MS || status->replay_paused ||
+    return ha_silent_ms(ha, node) >= SILENT_MS || status->replay_paused || status->replay_hangs ||
            (ha->cluster.phase == CLUSTER_REVOKED && status->pledged_epoch != ha->cluster.epoch) ||
            (!serves && replays_long(status));
 }
@@ -331,7 +335,8 @@ static void choose(const struct ha *ha, uint64_t primary, bool serves, struct cl
         const bool is_preferred =
             sites_prefer(ha->dynamic.cross_site, ha_site(ha, primary), status->member.site);
         /* While a member of a quorum restarts, no other one can prove that it has all commits. */
-        const bool is_spare = never_takes_over(status) || (serves && wants_restart(ha, status));
+        const bool is_spare = never_takes_over(status) || status->replay_hangs ||
+                              (serves && wants_restart(ha, status));
 
         if (i < wanted || (any && is_preferred && !is_spare)) {
             add_standby(rule, nodes[i], status->member.data_dir_id);

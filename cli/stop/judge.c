@@ -213,6 +213,14 @@ static bool streams(const struct node *member)
     return text_equal(member_field(member, "state"), "streaming");
 }
 
+/* A replica whose replay hangs still confirms commits, but it cannot take over or follow another
+ * primary. If the node in question is one itself, its stop costs only what it receives. */
+static bool is_copy(const struct stop_question *question, const struct node *member)
+{
+    return streams(member) && (!member_replay_hangs(member) ||
+                               member_replay_hangs(member_find(question->cluster, question->name)));
+}
+
 /* In need, strict mode also takes a replica with the tag nosync, or one in a cascade. */
 static bool keeps_standby(const struct stop_question *question, const struct node *primary)
 {
@@ -248,7 +256,7 @@ static bool is_missed(const struct stop_question *question, const struct node *m
 {
     return !is_asked(question, member) && member_has_role(member, "replica") &&
            !member_flag(tree_child(member, "tags"), "nostream") &&
-           !(stays(question, member) && streams(member));
+           !(stays(question, member) && is_copy(question, member));
 }
 
 /* A stop of the primary uses up a replica too, because that one takes its place. */
@@ -256,14 +264,24 @@ static enum stop_answer judge_copies(const struct stop_question *question, struc
 {
     uint32_t copies_left = 0;
     uint32_t missed = 0;
+    const struct node *hung = NULL;
 
     for (const struct node *at = first(question->cluster); at != NULL; at = at->next) {
-        copies_left += stays(question, at) && (member_is_leader(at) || streams(at));
+        copies_left += stays(question, at) && (member_is_leader(at) || is_copy(question, at));
         missed += is_missed(question, at);
+        hung = is_missed(question, at) && stays(question, at) && streams(at) ? at : hung;
     }
     if (copies_left > 1 || missed == 0 ||
         !(primary_stops(question) || streams(member_find(question->cluster, question->name)))) {
         return STOP_OK;
+    }
+    if (hung != NULL) {
+        text_addf(
+            why,
+            "no replica could take over afterwards, because %s has stopped replaying WAL; "
+            "`" CTL_NAME " list` shows how to fix it",
+            name_of(hung));
+        return STOP_NOT_NOW;
     }
     text_add(
         why, primary_stops(question) ? "it is the primary, and only one replica is streaming"

@@ -128,7 +128,7 @@ static void collect_replication(const struct ha *ha, struct findings *found)
         findings_add(found, FINDING_RECEIVER_NOT_LOADED, ha->settings.member.name);
     }
     if (stall_holds_replay_for_long(ha)) {
-        findings_add(found, FINDING_REPLAY_STANDS);
+        findings_add(found, FINDING_REPLAY_STANDS, ha->settings.member.name);
     }
     if (supply_is_cut_off(ha, ha->now_ms) && pg_is_streaming(facts)) {
         findings_add(found, FINDING_STREAM_SILENT);

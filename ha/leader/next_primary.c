@@ -237,6 +237,15 @@ static bool is_still_ending(const struct ha *ha, const struct ha_status *old)
            (old->run == PG_RUN_STOPPING || old->run == PG_RUN_DYING);
 }
 
+/* It never served, and its replay may hang again before it finds the end of its WAL. */
+static bool has_failed_promotion(const struct ha *ha, const struct ha_status *old)
+{
+    const struct cluster_grant *served = cluster_last_served(&ha->cluster);
+
+    return old->failed_epoch == ha->cluster.last.epoch && served != NULL &&
+           served->node != ha->cluster.last.node;
+}
+
 static uint64_t patience_with(const struct ha *ha, const struct ha_status *status, uint64_t node)
 {
     if (status->log_epoch < ha->cluster.epoch) {
@@ -246,7 +255,7 @@ static uint64_t patience_with(const struct ha *ha, const struct ha_status *statu
      * its own daemon is not coming up: its volume is full, say. Nor is one without a guard. */
     if (ha->cluster.last.epoch == 0 ||
         (node == ha->cluster.last.node && !status->shut_out && status->run != PG_RUN_UNKNOWN &&
-         !is_still_ending(ha, status))) {
+         !is_still_ending(ha, status) && !has_failed_promotion(ha, status))) {
         return leader_time_to_start(ha);
     }
     return 2 * ha_ttl(ha) + 1000;
@@ -267,7 +276,8 @@ static bool is_replaceable(
     for (uint32_t i = 0; i < input->count; i++) {
         const struct choose_candidate *candidate = &input->candidates[i];
 
-        if (!candidate->old_primary && candidate->marker_epoch == old->marker_epoch &&
+        if (!candidate->old_primary && !candidate->replay_hangs &&
+            candidate->marker_epoch == old->marker_epoch &&
             candidate->position.lsn >= old->stopped.end.lsn &&
             choose_judge(input, candidate) == CHOOSE_ELIGIBLE) {
             return true;

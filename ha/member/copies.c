@@ -42,8 +42,8 @@ static bool follows(const struct ha *ha, uint64_t node)
     const struct ha_status *status = ha_fresh_status(ha, node);
 
     return status != NULL && status->run == PG_RUN_UP && status->streaming && !status->leaving &&
-           !status->replay_paused && status->follows_epoch == ha->cluster.epoch &&
-           status->upstream != ha->self;
+           !status->replay_paused && !status->replay_hangs &&
+           status->follows_epoch == ha->cluster.epoch && status->upstream != ha->self;
 }
 
 static bool has_caught_up(const struct ha *ha, uint64_t node)

@@ -277,6 +277,9 @@ void callbacks_tick(struct ha *ha);
 
 /* pledge.c: what a node does while the grant is revoked. */
 void pledge_plan(struct ha *ha);
+/* Under another node's grant, whose replay hangs: starts a stopped server, so that it can take
+ * over. False if there is nothing to do. */
+bool pledge_stands_by(struct ha *ha);
 
 /* upstream.c: the server that a standby follows or copies. */
 /* Finds the grantee, or for a standby leader the primary outside. False if it cannot be followed

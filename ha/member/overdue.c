@@ -7,10 +7,18 @@
  *
  * A start in place that was only chosen as the quicker way (in_place.c) has less time. If that
  * estimate was wrong, it gives way as soon as a standby with all WAL is ready.
+ *
+ * A promotion whose replay hangs gives way at once, but only to a node that is ready and lacks no
+ * acknowledged commit. The leader still needs its own proof for that node.
  */
 #include "base/number.h"
 #include "base/time.h"
 #include "ha/member/member.h"
+#include "ha/sync_proof.h"
+#include "ha/wal_loss.h"
+
+/* A promotion wakes replay, even if somebody has stopped it with a signal. */
+#define WAKE_MS 3000
 
 /* A standby that replays gets ready while this node goes on, so we lose nothing by waiting. One
  * that is held gets no further before its promotion. */
@@ -89,11 +97,56 @@ static bool has_lost_race(const struct ha *ha, uint64_t granted_for_ms)
            choose_lag(&input, next) == 0;
 }
 
+/* The received WAL may end in a part of a record, which its writer drops when it recovers. */
+static bool has_all_own_wal(const struct ha *ha, const struct choose_candidate *other)
+{
+    const struct ha_status *status = ha_known_status(ha, other->node);
+    const bool is_writer = other->node == ha->cluster.served.node &&
+                           status->member.data_dir_id == ha->cluster.served.data_dir_id;
+
+    return !status->restored && !status->lost_wal && !wal_loss_divides_from_served(ha, status) &&
+           other->marker_epoch == postgres_marker(ha) &&
+           other->position.lsn >= (is_writer ? ha->pace.whole_lsn : ha->facts.position.lsn);
+}
+
+/* The rule of this grant may list only this node, so no other one is proven before it has stopped.
+ * But the proof of this grant holds for each node that has the same WAL. */
+static bool has_everything(
+    const struct ha *ha, const struct choose_input *input, const struct choose_candidate *other)
+{
+    const enum choose_why_not why_not = choose_judge(input, other);
+    const bool all_have_waited = input->covered && !sync_some_commit_alone(ha);
+
+    if (why_not == CHOOSE_UNPROVEN) {
+        return ha->cluster.last.cover != CLUSTER_COVER_NONE && has_all_own_wal(ha, other);
+    }
+    return why_not == CHOOSE_ELIGIBLE && (all_have_waited || has_all_own_wal(ha, other));
+}
+
+static bool hangs_beside_ready_node(const struct ha *ha, uint64_t granted_for_ms)
+{
+    struct choose_input input;
+
+    if (!replay_hangs(&ha->pace) || granted_for_ms < WAKE_MS) {
+        return false;
+    }
+    candidates_foresee(ha, &input);
+    for (uint32_t i = 0; i < input.count; i++) {
+        const struct choose_candidate *other = &input.candidates[i];
+
+        if (other->pledged && !other->failed && !other->replay_hangs && is_ready(ha, other) &&
+            !ha_known_status(ha, other->node)->may_have_more && has_everything(ha, &input, other)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Otherwise the recovery would go on until the fence, and the next primary would wait for that. */
 static void give_up(struct ha *ha, const char *why)
 {
     postgres_give_up_grant(ha, ha->cluster.epoch, why);
-    if (recovers(ha)) {
+    if (recovers(ha) || replay_hangs(&ha->pace)) {
         action_stop_server(ha, PG_STOP_KILL, why);
     }
 }
@@ -113,7 +166,9 @@ bool overdue_gives_up(struct ha *ha)
                          !(ha->restart.wanted && ha->restart.timeout_ms != 0) &&
                          !postgres_needs_bootstrap(ha);
 
-    if (!is_late && has_lost_race(ha, granted_for_ms)) {
+    if (hangs_beside_ready_node(ha, granted_for_ms)) {
+        give_up(ha, "it has stopped replaying WAL, and another node with all commits is ready");
+    } else if (!is_late && has_lost_race(ha, granted_for_ms)) {
         give_up(ha, "its recovery is slow, and a replica with all WAL is ready");
         /* If it has written anything by now, the leader is to wait for its pledge. */
         ha->grant.tries_again = true;

@@ -229,6 +229,23 @@ static void restore_backup(struct ha *ha)
         "no data yet and no primary, so from a backup");
 }
 
+/* Otherwise a former primary stays down until it can follow, and the grantee would never see that
+ * another node is ready (overdue.c). This is the start that a revocation would ask for. */
+bool pledge_stands_by(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+    const struct ha_status *grantee = ha_fresh_status(ha, ha->cluster.last.node);
+
+    if (ha->cluster.phase != CLUSTER_GRANTED || ha->cluster.last.standby || grantee == NULL ||
+        !grantee->replay_hangs || facts->run != PG_RUN_STOPPED || facts->data != PG_DATA_VALID ||
+        facts->record.forked || datadir_has(ha, FLAW_FORKED | FLAWS_FOREIGN_WAL) ||
+        is_no_standby(ha) || !postgres_is_measured(ha) || !action_may_start(ha)) {
+        return false;
+    }
+    standby_start(ha, NULL, "the node that was chosen as the primary has stopped replaying WAL");
+    return true;
+}
+
 void pledge_plan(struct ha *ha)
 {
     if (may_restore_backup(ha) && !supply_holds_back(ha, PG_ACTION_CLONE)) {

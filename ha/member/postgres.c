@@ -63,6 +63,9 @@ void action_start(struct ha *ha, struct pg_action action, const char *why)
     if (action.kind == PG_ACTION_STOP && ha->facts.run == PG_RUN_DYING) {
         action.stop = PG_STOP_KILL; /* There is no postmaster that would end the others. */
     }
+    if (action.kind == PG_ACTION_STOP && action.stop == PG_STOP_FAST && replay_hangs(&ha->pace)) {
+        action.stop = PG_STOP_IMMEDIATE; /* A fast shutdown would wait for replay for ever. */
+    }
     if (action.kind == PG_ACTION_PROMOTE) {
         action.unmade_slots = find_unmade_slots(ha);
         action.inherits = !has_stale_parameters(ha);

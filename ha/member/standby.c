@@ -632,7 +632,7 @@ void standby_plan(struct ha *ha)
         return;
     case CLUSTER_GRANTED:
     case CLUSTER_SERVING:
-        if (cluster_grantee(&ha->cluster) != ha->self) {
+        if (cluster_grantee(&ha->cluster) != ha->self && !pledge_stands_by(ha)) {
             follow(ha);
         }
         return;

@@ -512,6 +512,7 @@ static void foresee(const struct ha *ha, const char *site, struct forecast *fore
     if (site != NULL) {
         lose_candidates(ha, site, &input);
     }
+    input.is_forecast = true;
     chosen = choose_primary(&input);
     has_majority = count_voters(ha, site, forecast);
     list_candidates(&input, forecast);

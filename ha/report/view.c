@@ -99,9 +99,9 @@ void ha_health(const struct ha *ha, uint64_t now_ms, struct ha_health *health)
         .quorum_standby = is_waited_for && sync_is_quorum(ha),
         .cut_off = supply_is_stale(ha, now_ms),
         .isolated = supply_is_isolated(ha, now_ms),
+        .replay_stale = ha->pace.hung_ms >= REPLAY_STALE_MS,
         .wrong_rows = has_worse_rows(ha),
-        .noloadbalance = ha->settings.noloadbalance ||
-                         (facts->has_apply_delay && !ha->settings.balances_if_delayed),
+        .noloadbalance = status_takes_no_reads(ha),
         /* A daemon that has just started has not applied its log yet. */
         .pause_wanted = ha->dynamic.pause || (ha->cluster.pause_index == 0 && pause_is_set(ha)),
         .paused = ha->cluster.pause_index != 0 &&

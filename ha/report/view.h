@@ -33,6 +33,7 @@ struct ha_health {
     bool quorum_standby; /* They wait for some of several nodes, and this is one of them. */
     bool cut_off;       /* The primary writes, but this replica has received nothing for a while. */
     bool isolated;      /* See supply_is_isolated(). */
+    bool replay_stale;  /* Its replay has hung for REPLAY_STALE_MS. */
     bool wrong_rows;    /* It may have wrong rows, and the primary is sound. */
     bool noloadbalance; /* The tag is set, or recovery_min_apply_delay implies it. */
     bool pause_wanted;  /* Dynamic `pause`. */

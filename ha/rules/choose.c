@@ -89,6 +89,9 @@ static enum choose_why_not judge_standby(
     if (candidate->marker_epoch != input->last_marker || is_past_the_end(input, candidate)) {
         return CHOOSE_OTHER_LINE;
     }
+    if (candidate->replay_hangs && candidate->node != input->named) {
+        return CHOOSE_REPLAY_HANGS;
+    }
     if (input->moment == CHOOSE_STOPPED) {
         if (input->prepared != 0 && candidate->node != input->prepared &&
             lacks_awaited_slots(candidate)) {
@@ -123,9 +126,10 @@ static enum choose_why_not judge_pledge(
     if (candidate->unproven) {
         return candidate->torn ? CHOOSE_TORN : CHOOSE_UNPROVEN;
     }
-    return !input->covered && choose_lag(input, candidate) > input->maximum_lag_bytes
-               ? CHOOSE_TOO_FAR_BEHIND
-               : CHOOSE_ELIGIBLE;
+    if (!input->covered && choose_lag(input, candidate) > input->maximum_lag_bytes) {
+        return CHOOSE_TOO_FAR_BEHIND;
+    }
+    return candidate->replay_hangs && input->is_forecast ? CHOOSE_REPLAY_HANGS : CHOOSE_ELIGIBLE;
 }
 
 enum choose_why_not choose_judge(
@@ -176,6 +180,9 @@ static bool is_preferred(
     }
     if (a->marker_epoch != b->marker_epoch) {
         return a->marker_epoch > b->marker_epoch;
+    }
+    if (a->replay_hangs != b->replay_hangs && a->position.lsn == b->position.lsn) {
+        return b->replay_hangs;
     }
     /* In a planned change either node gets all WAL, so its position of this moment matters less. */
     if (is_a_last != is_b_last &&

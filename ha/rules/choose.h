@@ -11,6 +11,9 @@
  * failover_priority. Of those that are not ready, the one that is ready first goes before the
  * priority. Timelines are not compared, because two nodes that were promoted apart from each other
  * can take the same one (rule 9).
+ *
+ * A node whose replay hangs gets no planned change and no hand-over. After a revocation it is the
+ * last resort: it goes first only if it has more WAL, and may give way later (member/overdue.c).
  */
 #ifndef PGBATON_HA_CHOOSE_H
 #define PGBATON_HA_CHOOSE_H
@@ -70,6 +73,7 @@ enum choose_lasts {
       "start the other nodes, or run a failover with a candidate")                                 \
     X(TOO_FAR_BEHIND, PASSES, "lags more than maximum_lag_on_failover",                            \
       "run a failover with a candidate")                                                           \
+    X(REPLAY_HANGS, FOR_NOW, "has stopped replaying WAL", "restart its PostgreSQL")                \
     X(NO_FOLLOWER, PASSES, "would have no replicas: the replication role cannot log in",           \
       "run a failover with a candidate")                                                           \
     X(NO_SLOTS, PASSES, "has no usable copy of a logical slot yet",                                \
@@ -108,6 +112,7 @@ struct choose_candidate {
     uint64_t shared_lsn; /* Up to here its WAL and that of the last primary are the same. */
     bool replays_long;   /* It has all this WAL, and would need seconds or minutes to replay it. */
     uint64_t replay_ms;  /* See replay_left_ms(). */
+    bool replay_hangs;   /* Its promotion would probably never end. */
     bool lacks_slots;    /* Subscribers of a logical slot could not go on there. */
     bool slots_late;     /* ... but each is newer than the request, which does not wait for it. */
     bool flawed;         /* As the primary it would keep clients out; see peers_find_flawed(). */
@@ -133,9 +138,10 @@ struct choose_input {
     uint64_t last_lsn;          /* reference of the lag; 0: unknown. */
     uint64_t maximum_lag_bytes; /* UINT64_MAX: no limit. */
     bool covered;               /* REVOKED: all commits were synchronous, so a lag loses none. */
-    bool streams_refused;       /* SERVING: no replica could log in at the next primary. */
-    bool prefers_old;           /* REVOKED: the cluster is promoted or demoted. */
-    bool clean_end;             /* STOPPED: it shut down cleanly, so no node can have more WAL. */
+    bool is_forecast;     /* REVOKED: a node that would be chosen and not serve is left out. */
+    bool streams_refused; /* SERVING: no replica could log in at the next primary. */
+    bool prefers_old;     /* REVOKED: the cluster is promoted or demoted. */
+    bool clean_end;       /* STOPPED: it shut down cleanly, so no node can have more WAL. */
 };
 
 /* Says why this candidate may not be chosen, or CHOOSE_ELIGIBLE. */

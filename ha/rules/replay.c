@@ -7,6 +7,8 @@
 #define MEASURE_LEAST_MS 500   /* A shorter time tells more about our looks than about replay. */
 #define MEASURE_MOST_MS  10000 /* Then the older half is forgotten. */
 
+#define LOOK_MOST_MS 2000 /* A longer gap means that this daemon stood still, and saw nothing. */
+
 #define LEFT_MOST_MS (UINT64_C(100) * 24 * 3600 * 1000) /* So that sums cannot overflow. */
 
 bool replay_is_held(const struct pg_facts *facts)
@@ -40,6 +42,29 @@ static void note_caught_up(struct replay_pace *pace, uint64_t span_ms)
     pace->rate = rate > REPLAY_ASSUMED_RATE ? rate : 0;
 }
 
+static void note_hang(struct replay_pace *pace, const struct pg_facts *facts, uint64_t now_ms)
+{
+    const bool is_standby = facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute;
+    const bool has_worked = facts->replayed_lsn != pace->lsn || facts->worked_ms != pace->worked_ms;
+
+    /* A part of a record is no work: a lost primary leaves one behind for good. The fact falls back
+     * whenever the received WAL ends with a page, so we keep its highest value. */
+    pace->whole_lsn = is_standby ? u64_max(pace->whole_lsn, facts->whole_lsn) : 0;
+    if (!is_standby || has_worked || replay_is_held(facts) ||
+        pace->whole_lsn <= facts->replayed_lsn) {
+        pace->hung_ms = 0;
+    } else if (facts->sql_ok) {
+        pace->hung_ms += u64_min(time_since(now_ms, pace->looked_ms), LOOK_MOST_MS);
+    }
+    pace->looked_ms = now_ms;
+    pace->worked_ms = facts->worked_ms;
+}
+
+bool replay_hangs(const struct replay_pace *pace)
+{
+    return pace->hung_ms >= REPLAY_HANGS_MS;
+}
+
 void replay_measure(struct replay_pace *pace, const struct pg_facts *facts, uint64_t now_ms)
 {
     const bool has_moved = facts->replayed_lsn != pace->lsn;
@@ -49,6 +74,7 @@ void replay_measure(struct replay_pace *pace, const struct pg_facts *facts, uint
     const bool is_measured = facts->run == PG_RUN_UP && facts->in_recovery && !facts->mute &&
                              !replay_is_held(facts) && facts->replayed_lsn >= pace->lsn;
 
+    note_hang(pace, facts, now_ms);
     pace->held_ms = replay_is_held(facts) ? now_ms : pace->held_ms;
     pace->from_ms = is_measured ? pace->from_ms : 0;
     if (!has_moved) {

@@ -205,6 +205,7 @@ struct ha_status {
     bool streaming;
     bool replay_paused;
     bool replay_stands;       /* For some seconds, although WAL waits. */
+    bool replay_hangs;        /* See replay_hangs(). */
     bool replay_held;         /* See replay_is_held(). */
     uint64_t replay_rate;     /* Bytes in a second; 0: not known. */
     uint64_t replay_stood_ms; /* For how long it stands, if it is not held. */
@@ -247,7 +248,7 @@ struct ha_status {
     bool novote; /* I stay a learner. */
     bool nofailover;
     int32_t failover_priority;
-    bool noloadbalance;
+    bool noloadbalance; /* See status_takes_no_reads(). */
     bool nosync;
     int32_t sync_priority;
     bool nostream;  /* It follows the archive, and needs no slot. */

@@ -71,6 +71,7 @@
     X(LATER, BOOL, "torn", torn)                                                          \
     X(AT_ONCE, BOOL, "more", may_have_more)                                               \
     X(LATER, BOOL, "replay_stands", replay_stands)                                        \
+    X(AT_ONCE, BOOL, "replay.hangs", replay_hangs)                                        \
     X(LATER, BOOL, "replay.held", replay_held)                                            \
     X(LATER, UINT, "replay.rate", replay_rate)                                            \
     X(LATER, UINT, "replay.stood", replay_stood_ms)                                       \

@@ -1054,18 +1054,21 @@ static uint64_t find_number(const char *text, const char *key)
     return at == NULL ? 0 : strtoull(at + strlen(key), NULL, 10);
 }
 
-uint32_t proc_hash_work(pid_t pid)
+static uint64_t count_bytes(pid_t pid)
 {
     char path[64];
     char text[512];
     struct err err;
-    uint64_t work = (uint64_t)proc_first_child(pid);
 
     (void)snprintf(path, sizeof path, "/proc/%ld/io", (long)pid);
-    if (file_read(path, text, sizeof text, NULL, &err) == STATUS_OK) {
-        work = work * 31 + find_number(text, "rchar:") + find_number(text, "wchar:");
-    }
-    return (uint32_t)work;
+    return file_read(path, text, sizeof text, NULL, &err) == STATUS_OK
+               ? find_number(text, "rchar:") + find_number(text, "wchar:")
+               : 0;
+}
+
+uint32_t proc_hash_work(pid_t pid)
+{
+    return (uint32_t)((uint64_t)proc_first_child(pid) * 31 + count_bytes(pid));
 }
 
 /* How often the process has begun to wait. */
@@ -1082,6 +1085,18 @@ static uint64_t count_switches(pid_t pid)
     }
     free(text);
     return count;
+}
+
+struct proc_effort proc_read_effort(pid_t pid)
+{
+    struct proc_effort effort = {.bytes = count_bytes(pid), .waits = count_switches(pid)};
+    struct timespec used;
+    clockid_t clock;
+
+    if (pid != 0 && clock_getcpuclockid(pid, &clock) == 0 && clock_gettime(clock, &used) == 0) {
+        effort.cpu_ms = (uint64_t)used.tv_sec * 1000 + (uint64_t)used.tv_nsec / 1000000;
+    }
+    return effort;
 }
 
 bool proc_disk_stands_still(pid_t parent, pid_t *pid, uint64_t *switches)

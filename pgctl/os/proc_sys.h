@@ -111,6 +111,14 @@ bool proc_find_open_wal(pid_t pid, char name[PROC_SEGMENT_SIZE]);
 /* A number that changes when the process reads or writes a file, or starts another program. */
 uint32_t proc_hash_work(pid_t pid);
 
+/* What a process has done since its start. A number that cannot be read is 0. */
+struct proc_effort {
+    uint64_t cpu_ms;
+    uint64_t bytes; /* Read and written. */
+    uint64_t waits; /* How often it has begun to wait. */
+};
+struct proc_effort proc_read_effort(pid_t pid);
+
 /* True if the process is in our PID namespace, and not in that of a container. */
 bool proc_is_near(pid_t pid);
 

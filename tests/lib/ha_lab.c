@@ -417,7 +417,11 @@ static void replay(const struct lab *lab, struct lab_pg *pg)
     const uint64_t bytes = is_held ? 0 : pg->replay_rate * (lab->now_ms - pg->replayed_ms) / 1000;
 
     pg->replayed_ms = lab->now_ms;
-    if (pg->replay_rate != 0 && facts->in_recovery && facts->replayed_lsn != 0) {
+    if (pg->replay_hangs && facts->in_recovery) {
+        facts->whole_lsn = pg->lsn;
+        facts->replay_idle = false;
+        facts->worked_ms = pg->replay_works ? lab->now_ms : facts->worked_ms;
+    } else if (pg->replay_rate != 0 && facts->in_recovery && facts->replayed_lsn != 0) {
         facts->replayed_lsn = u64_min(pg->lsn, facts->replayed_lsn + bytes);
         facts->replay_idle = facts->replay_idle && facts->replayed_lsn == pg->lsn;
     } else {
@@ -814,8 +818,8 @@ static void end_action(struct lab *lab, struct lab_node *node)
     if (pg->action.kind == PG_ACTION_NONE || lab->now_ms < pg->action_ends_ms) {
         return;
     }
-    if (pg->action.kind == PG_ACTION_PROMOTE && pg->replay_rate != 0 && pg->facts.in_recovery &&
-        pg->facts.replayed_lsn < pg->lsn) {
+    if (pg->action.kind == PG_ACTION_PROMOTE && (pg->replay_rate != 0 || pg->replay_hangs) &&
+        pg->facts.in_recovery && pg->facts.replayed_lsn < pg->lsn) {
         return;
     }
     done = (struct pg_action_done){.id = pg->action.id, .kind = pg->action.kind};

@@ -105,6 +105,8 @@ struct lab_pg {
     uint64_t recovery_ms;      /* ... and of a start as the primary. */
     bool recovery_stands;      /* Meanwhile it shows no work. */
     uint64_t replay_rate;      /* Bytes in a second; 0: it replays at once. */
+    bool replay_hangs;         /* It replays nothing, and no promotion ends. */
+    bool replay_works;         /* ... but its process is busy with one record. */
     uint64_t replayed_ms;      /* When it last replayed. */
 };
 

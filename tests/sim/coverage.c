@@ -237,6 +237,7 @@ static void report_sync(struct tally *tally)
         [SIM_CASE_LAG] = "a standby past maximum_lag_on_syncnode is left out",
         [SIM_CASE_RECOVERY_LASTS] = "a long recovery goes on beside slow replicas",
         [SIM_CASE_RECOVERY_LOSES] = "slow replicas catch up during a long recovery",
+        [SIM_CASE_HUNG_REPLAY] = "a promotion whose replay hangs gives way",
         [SIM_CASE_QUICK] = "a primary is suspected before ttl/2",
         [SIM_CASE_SHUTDOWN] = "a majority starts after a shutdown",
         [SIM_CASE_ERA_FAILOVER] = "a failover without a quorum",

@@ -10,6 +10,7 @@
 #include "ha/report/view.h"
 #include "tests/lib/chance.h"
 #include "tests/sim/forecast.h"
+#include "tests/sim/hung_replay.h"
 #include "tests/sim/replay.h"
 #include "tests/sim/verdict.h"
 #include "tests/sim/world.h"
@@ -21,6 +22,7 @@
 #define LAG_RECORDS     200
 #define SHORT_CHANCE    50
 #define FORECAST_CHANCE 50
+#define HUNG_CHANCE     15
 #define REPLAY_CHANCE   25
 #define MAJORITY_CHANCE 60
 #define ALONE_CHANCE    20 /* Percent. */
@@ -493,5 +495,9 @@ void end_check(struct world *world)
         find_serving(world)->pg.has_freezer) {
         sim_snapshot_check_memory(find_serving(world));
         await_whole(world, "after the snapshot with memory");
+    }
+    if (prng_chance(&world->prng, HUNG_CHANCE) && find_serving(world) != NULL) {
+        sim_hung_replay_check(find_serving(world));
+        await_whole(world, "after the hung replay");
     }
 }

@@ -99,6 +99,21 @@ static void test_commits_must_go_on(void **state)
         "you set synchronous_standby_names yourself");
 }
 
+#define HUNG(name) REPLICA(name, UP ", replay_hangs: true, cannot_take_over: hangs")
+
+static void test_a_replica_whose_replay_hangs_stands_in_for_no_node(void **state)
+{
+    (void)state;
+    expect("n1", WITH(HUNG("n3")), "{}", STOP_NOT_NOW, "n3 has stopped replaying");
+    expect("n2", WITH(HUNG("n3")), "{}", STOP_NOT_NOW, "n3 has stopped replaying");
+    expect("n3", WITH(HUNG("n3")), "{}", STOP_OK, "n1 remains");
+    expect("n1", "members: [" PRIMARY HUNG("n2") HUNG("n3") "]", "{}", STOP_NOT_NOW, "n2 hangs");
+    expect("n2", "members: [" PRIMARY HUNG("n2") HUNG("n3") "]", "{}", STOP_OK, "n1 remains");
+    expect(
+        "n2", "members: [" PRIMARY HUNG("n2") "{name: n3, role: replica, " UP "}]", "{}",
+        STOP_NOT_NOW, "only one machine");
+}
+
 #define STARTING(more) "{name: n3, role: replica, state: starting, " more "},"
 
 static void test_the_only_replica_that_streams_waits_for_another_one(void **state)
@@ -148,6 +163,7 @@ int main(void)
         cmocka_unit_test(test_the_others_need_a_primary),
         cmocka_unit_test(test_the_primary_waits_until_a_replica_has_its_logical_slots),
         cmocka_unit_test(test_commits_must_go_on),
+        cmocka_unit_test(test_a_replica_whose_replay_hangs_stands_in_for_no_node),
         cmocka_unit_test(test_the_only_replica_that_streams_waits_for_another_one),
         cmocka_unit_test(test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica),
         cmocka_unit_test(test_the_archive_must_get_no_gap),

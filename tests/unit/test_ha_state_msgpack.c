@@ -288,6 +288,7 @@ static void some_status(struct ha_status *status)
     status->receiver_running = some_bool();
     status->streaming = some_bool();
     status->replay_paused = some_bool();
+    status->replay_hangs = some_bool();
     status->replay_held = some_bool();
     status->replay_rate = some_u64();
     status->replay_stood_ms = some_u64();

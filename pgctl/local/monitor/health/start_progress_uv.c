@@ -16,11 +16,23 @@
 
 #define LOOK_MS 250
 
+/* Signals wake even a replay that hangs. So it works only if it does this much between two looks.
+ */
+#define REPLAY_LOOK_MS 1000
+#define REPLAY_CPU_MS  20
+#define REPLAY_BYTES   8192
+
+/* No disk or script that works needs longer for one answer. */
+#define REPLAY_WAIT_MS 60000
+
 /* What the last look at the processes of a recovery has seen. */
 struct progress {
     uint64_t looked_ms;
     uint32_t hash; /* Of what they had read and written. */
     bool was_awake;
+    uint64_t replayed_lsn; /* These three are about the replay of a running standby. */
+    struct proc_effort effort;
+    uint64_t woke_ms;
 };
 LOCAL_STATE(progress);
 
@@ -76,13 +88,12 @@ static void watch_work(struct local *local)
 {
     struct progress *progress = local->progress;
     struct pg_facts *facts = &local->facts;
-    const bool starts = facts->run == PG_RUN_STARTING;
-    const bool recovers = starts && facts->writable_start;
+    const bool recovers = facts->writable_start;
     const struct progress before = *progress;
     pid_t startup;
     pid_t checkpointer;
 
-    if (!(starts || (promote_is_under_way(local) && facts->in_recovery)) ||
+    if (facts->run != PG_RUN_STARTING ||
         time_since(clock_boot_ms(), progress->looked_ms) < LOOK_MS) {
         return;
     }
@@ -95,6 +106,49 @@ static void watch_work(struct local *local)
     };
     if (progress->hash != before.hash || (progress->was_awake && before.was_awake)) {
         facts->worked_ms = progress->looked_ms;
+        local_flush(local);
+    }
+}
+
+/* A process that was runnable since the last look has only lacked a processor. */
+static bool has_worked(const struct progress *now, const struct progress *before, pid_t startup)
+{
+    const bool has_slept = now->effort.waits != before->effort.waits;
+
+    return now->effort.cpu_ms >= before->effort.cpu_ms + REPLAY_CPU_MS ||
+           now->effort.bytes >= before->effort.bytes + REPLAY_BYTES ||
+           (time_since(now->looked_ms, now->woke_ms) < REPLAY_WAIT_MS &&
+            (proc_waits_for_disk(startup) || proc_has_children(startup) ||
+             (!has_slept && is_awake(startup))));
+}
+
+/* The position stands during one large record, such as that of CREATE DATABASE, and while replay
+ * waits for sessions. Neither is a hang (ha/rules/replay.h), nor is a process that we cannot see.
+ */
+static void watch_replay_work(struct local *local)
+{
+    struct progress *progress = local->progress;
+    struct pg_facts *facts = &local->facts;
+    const struct progress before = *progress;
+    const uint64_t now_ms = clock_boot_ms();
+    char title[PROC_TITLE_SIZE];
+    pid_t startup;
+
+    if (facts->run != PG_RUN_UP || !facts->in_recovery ||
+        !(promote_is_under_way(local) || facts->received_lsn > facts->replayed_lsn) ||
+        time_since(now_ms, before.looked_ms) < REPLAY_LOOK_MS) {
+        return;
+    }
+    *progress = (struct progress){.looked_ms = now_ms, .replayed_lsn = facts->replayed_lsn};
+    if (facts->replayed_lsn != before.replayed_lsn) {
+        return;
+    }
+    startup = children_find(local, "startup", title);
+    progress->effort = proc_read_effort(startup);
+    progress->woke_ms = progress->effort.waits != before.effort.waits ? now_ms : before.woke_ms;
+    if (startup == 0 || has_worked(progress, &before, startup) ||
+        local->up.memory.replay_waits_for_all || text_ends_with(title, " waiting")) {
+        facts->worked_ms = now_ms;
         local_flush(local);
     }
 }
@@ -128,4 +182,5 @@ void watch_show_replay(struct local *local)
 {
     show_title(local);
     watch_work(local);
+    watch_replay_work(local);
 }

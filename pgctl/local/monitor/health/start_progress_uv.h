@@ -10,7 +10,7 @@
 /* Keeps the facts about parameters that wait for a restart. */
 void watch_ask_settings(struct local *local);
 /* While the server starts, facts.progress tells how far replay has come. This also keeps
- * facts.worked_ms. */
+ * facts.worked_ms, for a start and for the replay of a standby. */
 void watch_show_replay(struct local *local);
 
 #endif
