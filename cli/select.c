@@ -106,6 +106,27 @@ int select_members(
     return CTL_OK;
 }
 
+int select_check_readers(const struct node *cluster, const char *role)
+{
+    const struct node *unfit = NULL;
+
+    for (const struct node *at = member_first(cluster, "members"); at != NULL; at = at->next) {
+        if (member_serves_as(at, role)) {
+            return CTL_OK;
+        }
+        unfit = unfit == NULL && member_has_role(at, role) ? at : unfit;
+    }
+    if (unfit == NULL) {
+        return CTL_OK;
+    }
+    return ctl_error(
+        "no replica takes reads: \"%s\" %s; to connect to it anyway, use --member instead of "
+        "--role",
+        member_field(unfit, "name"),
+        member_replay_hangs(unfit) ? "has stopped replaying WAL"
+                                   : "is delayed or tagged noloadbalance");
+}
+
 void select_names(const struct selection *selection, struct text *out)
 {
     for (uint32_t i = 0; i < selection->count; i++) {

@@ -44,6 +44,10 @@ MUST_CHECK int select_ask_cluster(
 /* Says that no member has this name, and which names there are. */
 int select_unknown(const struct node *members, const char *name);
 
+/* If members have this role and none of them serves reads (member_serves_as()), this prints why and
+ * returns an exit status. Otherwise it returns CTL_OK. */
+MUST_CHECK int select_check_readers(const struct node *cluster, const char *role);
+
 /* "n1, n2" */
 void select_names(const struct selection *selection, struct text *out);
 

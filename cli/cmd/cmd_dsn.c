@@ -18,14 +18,14 @@
 #define HAPROXY_REPLICAS_PORT "5001"
 
 static const struct node *find_for_dsn(
-    const struct node *cluster, const char *role, const char *name)
+    const struct node *cluster, const char *role, const char *name, bool is_for_now)
 {
     const struct node *member = member_first(cluster, "members");
 
     if (name != NULL) {
         return member_find(cluster, name);
     }
-    while (member != NULL && !member_has_role(member, role)) {
+    while (member != NULL && !(is_for_now ? member_serves_as : member_has_role)(member, role)) {
         member = member->next;
     }
     return member;
@@ -89,6 +89,12 @@ static bool is_named(const struct node *names, const struct node *member)
     return false;
 }
 
+/* The driver may choose a replica. */
+static bool is_for_reads(const struct route *route)
+{
+    return route->target != NULL && route->target != &to_primary;
+}
+
 /* Members that are down belong to it too, because the application keeps the string. */
 static bool leads_to(const struct route *route, const struct node *member)
 {
@@ -96,7 +102,18 @@ static bool leads_to(const struct route *route, const struct node *member)
         return member == route->member;
     }
     return member_field(member, "host")[0] != '\0' &&
+           !(is_for_reads(route) && member_takes_no_reads(member)) &&
            (route->names == NULL || is_named(route->names, member));
+}
+
+static uint32_t count_members(const struct route *route)
+{
+    uint32_t count = 0;
+
+    for (const struct node *at = route->members; at != NULL; at = at->next) {
+        count += leads_to(route, at);
+    }
+    return count;
 }
 
 static const char *host_of(const struct route *route, const struct node *member)
@@ -197,8 +214,12 @@ static int route_to_members(
     const struct wanted *wanted, const struct node *cluster, struct route *route)
 {
     const char *role = wanted->role;
-    const struct node *member = find_for_dsn(cluster, role == NULL ? "leader" : role, wanted->name);
+    const struct node *member =
+        find_for_dsn(cluster, role == NULL ? "leader" : role, wanted->name, !wanted->all);
 
+    if (member == NULL && role != NULL && select_check_readers(cluster, role) != CTL_OK) {
+        return CTL_FAILED;
+    }
     if (member == NULL && wanted->name != NULL) {
         return select_unknown(tree_child(cluster, "members"), wanted->name);
     }
@@ -213,6 +234,10 @@ static int route_to_members(
     }
     route->member = wanted->all ? NULL : member;
     route->target = wanted->all ? choose_target(role, member) : NULL;
+    if (is_for_reads(route) && count_members(route) == 0) {
+        return ctl_error("each member is delayed or tagged noloadbalance; to connect to one "
+                         "anyway, use --member");
+    }
     return CTL_OK;
 }
 
@@ -262,16 +287,6 @@ static enum status read_own_pgbouncer(
         conf_unload(&file);
     }
     return status;
-}
-
-static uint32_t count_members(const struct route *route)
-{
-    uint32_t count = 0;
-
-    for (const struct node *at = route->members; at != NULL; at = at->next) {
-        count += leads_to(route, at);
-    }
-    return count;
 }
 
 /* The floating address leads to a PgBouncer after each failover only if each node has one. */
@@ -409,9 +424,13 @@ static void hint(
     } else if (text_equal(wanted->driver, "node")) {
         text_add(&text, "HAProxy's port " HAPROXY_REPLICAS_PORT ", which routes to the replicas");
     } else if (wanted->name != NULL) {
-        text_add(&text, "--all --role replica instead of --member");
+        text_add(
+            &text, "HAProxy's port " HAPROXY_REPLICAS_PORT
+                   ", or --all --role replica instead of --member");
     } else {
-        text_addf(&text, "--all --role %s", takes_any ? "any" : "replica");
+        text_addf(
+            &text, "HAProxy's port " HAPROXY_REPLICAS_PORT ", or --all --role %s",
+            takes_any ? "any" : "replica");
     }
     (void)fprintf(
         stderr,
@@ -421,6 +440,29 @@ static void hint(
 }
 
 /* --- The command. --- */
+
+/* Only a node that runs can tell whether it is delayed. */
+static void advise_readers(const struct route *route)
+{
+    (void)fputs(
+        "Note: for reads, prefer HAProxy's port " HAPROXY_REPLICAS_PORT
+        ". With this string the driver ignores the health checks, so it can connect to a stale or "
+        "damaged replica.\n",
+        stderr);
+    for (const struct node *at = route->members; at != NULL; at = at->next) {
+        if (member_takes_no_reads(at) && !member_is_witness(at)) {
+            (void)fprintf(
+                stderr, "Note: \"%s\" is omitted, because it is delayed or tagged noloadbalance.\n",
+                member_field(at, "name"));
+        } else if (leads_to(route, at) && !member_is_well(at)) {
+            (void)fprintf(
+                stderr,
+                "Warning: \"%s\" is included, but is not serving now. If it is delayed or tagged "
+                "noloadbalance, run this command again when it is back.\n",
+                member_field(at, "name"));
+        }
+    }
+}
 
 /* The other drivers encrypt by themselves. Only the user knows where the client has its files. */
 static void advise(const struct wanted *wanted, const struct route *route)
@@ -510,6 +552,9 @@ static int print_string(struct ctl *ctl, const struct wanted *wanted, const stru
 
     if (status != CTL_OK) {
         return status;
+    }
+    if (is_for_reads(&route)) {
+        advise_readers(&route);
     }
     advise(wanted, &route);
     if (wanted->via == NULL && !wanted->all && prompt_is_terminal()) {

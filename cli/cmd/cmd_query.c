@@ -68,7 +68,7 @@ static void find_servers(struct request *request, const struct node *cluster)
     for (; member != NULL; member = member->next) {
         const bool wanted = request->member != NULL
                                 ? text_equal(member_field(member, "name"), request->member)
-                                : member_has_role(member, request->role);
+                                : member_serves_as(member, request->role);
 
         if (wanted && member_field(member, "host")[0] != '\0') {
             const char *comma = hosts.length == 0 ? "" : ",";
@@ -161,6 +161,9 @@ static int connect_to(struct ctl *ctl, struct request *request, struct query **q
     }
     if (request->member != NULL && member_find(cluster, request->member) == NULL) {
         return select_unknown(tree_child(cluster, "members"), request->member);
+    }
+    if (request->member == NULL && select_check_readers(cluster, request->role) != CTL_OK) {
+        return CTL_FAILED;
     }
     find_servers(request, cluster);
     if (request->hosts[0] == '\0') {

@@ -6,6 +6,7 @@ from cli_helpers import make_cluster, refused, well  # noqa: F401
 from cli_terminal_helpers import screen
 
 KEEPALIVES = "connect_timeout=2 keepalives_idle=1 keepalives_interval=1 keepalives_count=2"
+HAPROXY = "HAProxy's port 5001"
 
 
 def with_pgbouncers(cluster, *names):
@@ -87,9 +88,9 @@ def test_the_path_of_the_authority_is_escaped_only_where_needed(cluster, driver)
     (False, "", "", "--all"),
     (True, "", "--role primary", "--via vip or --all instead of --role"),
     (True, "", "--member n1", "--via vip or --all instead of --member"),
-    (True, "n1", "--role replica", "--all --role replica"),
-    (True, "n1", "--role any", "--all --role any"),
-    (True, "n1", "--member n2", "--all --role replica instead of --member"),
+    (True, "n1", "--role replica", f"{HAPROXY}, or --all --role replica"),
+    (True, "n1", "--role any", f"{HAPROXY}, or --all --role any"),
+    (True, "n1", "--member n2", f"{HAPROXY}, or --all --role replica instead of --member"),
     (True, "n1 n2 n3", "--driver node", "--via vip or --via pgbouncer"),
     (True, "n1", "--driver node", "--via vip"),
     (False, "n1 n2 n3", "--driver node", "HAProxy's port 5000"),
@@ -107,3 +108,35 @@ def test_only_a_terminal_gets_a_hint_and_only_for_one_node(cluster):
     assert "Hint" not in screen(cluster, "dsn", "--all") + screen(cluster, "dsn", "--via", "vip")
     assert well(cluster.ctl("dsn", "--driver", "jdbc")) == (
         "jdbc:postgresql://10.0.0.1:5432/postgres\n")
+
+
+def hosts(cluster, *words):
+    result = cluster.ctl("dsn", *words)
+    assert result.returncode == 0, result.stderr
+    return [host[-1] for host in result.stdout.split()[0].split(",")], result.stderr
+
+
+@pytest.mark.parametrize("mark", [{"takes_no_reads": True}, {"tags": {"noloadbalance": True}}])
+def test_no_reader_is_sent_to_a_member_that_takes_no_reads(cluster, mark):
+    first, second, third = cluster.view["members"]
+    second.update(mark)
+    for role in ("replica", "any"):
+        found, said = hosts(cluster, "--all", "--role", role)
+        assert found == ["1", "3"] and HAPROXY in said and '"n2" is omitted' in said
+    assert hosts(cluster, "--role", "replica")[0] == ["3"]
+    assert hosts(cluster, "--member", "n2")[0] == ["2"]
+    assert hosts(cluster, "--all") == (["1", "2", "3"], "")
+    third.update(mark)
+    assert hosts(cluster, "--all", "--role", "replica")[0] == ["1"]
+    refused(cluster.ctl("dsn", "--role", "replica"), "use --member")
+    refused(cluster.ctl("query", "--role", "replica", "-c", "SELECT 1"), "use --member")
+    first.update(mark)
+    refused(cluster.ctl("dsn", "--all", "--role", "replica"), "use --member")
+
+
+def test_the_string_for_an_application_keeps_a_replica_that_is_unfit_only_now(cluster):
+    cluster.view["members"][1]["replay_hangs"] = True
+    assert hosts(cluster, "--role", "replica")[0] == ["3"]
+    cluster.view["members"][2]["state"] = "unknown"
+    found, said = hosts(cluster, "--all", "--role", "replica")
+    assert found == ["1", "2", "3"] and 'Warning: "n3"' in said
