@@ -290,7 +290,8 @@ struct ha_unfit {
     char why[PG_TEXT_SIZE]; /* Why it could not, or cannot now; "" if all is well. */
     uint64_t moved_epoch;   /* The last earlier epoch whose primary gave way, on any node ... */
     uint64_t moved_ms;      /* ... and when this node heard of it; 0: of none. */
-    uint64_t told_ms;       /* The refusal that began then was told to people. */
+    uint64_t told_ms;       /* The refusal or slowness that began then was told to people. */
+    uint64_t excused_ms;    /* When slow_disks_excuse() was last true; 0: never. */
     uint64_t primary_lacks; /* The last lacked_tablespaces that a primary has told; 0: none. */
 };
 

@@ -233,6 +233,7 @@ void status_fill(const struct ha *ha, struct ha_status *status)
         .left_alone = pause_stands(ha),
         .unfit_epoch = ha->unfit.epoch,
         .lacked_tablespaces = ha->facts.lacked_tablespaces,
+        .disk_sync_ms = slow_disks_own_ms(ha),
         .novote = settings->novote,
         .nofailover = settings->nofailover,
         .failover_priority = settings->failover_priority,

@@ -388,6 +388,10 @@ struct pg_facts {
     /* A process of the server has not come back from its disk between two looks. No signal ends it.
      */
     bool waits_for_disk;
+    /* Test syncs in pg_wal, while a primary is SILENT or pg_slots.times_disk asks for them. */
+    uint64_t disk_sync_took_ms;  /* The last one that succeeded; 0: none. */
+    uint64_t disk_sync_began_ms; /* The one that runs; 0: none. */
+    uint64_t probe_committed_ms; /* When a test commit last completed; 0: never. */
     bool mute; /* A standby that lets nobody in yet, not even the daemon. Its files and the titles
                 * of its processes tell what SQL would. */
     bool keeps_clients_out; /* A standby that was killed for a session lets only the daemon in. */
@@ -751,6 +755,7 @@ struct pg_slots {
     bool needs_feedback;     /* The copies of the primary's slots need hot_standby_feedback. */
     bool is_change_due;      /* A switchover waits, so new slots are copied at once. */
     bool wants_size;         /* A member waits to hear pg_space.size. */
+    bool times_disk;         /* The primary waits to hear how long a sync takes here. */
     uint32_t repositories;   /* Other members have backups in these; bit 2 stands for repo2. ... */
     bool knows_repositories; /* ... They use no others. */
     /* The slot names of the members that never stream from this server, itself among them. */

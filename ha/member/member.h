@@ -111,6 +111,14 @@ void unfit_tick(struct ha *ha);
 /* True if the primary is to give way and no signal would end it. Then it sends no rounds. */
 bool unfit_lets_lease_end(const struct ha *ha);
 
+/* slow_disks.c: storage that is slow on all machines. */
+/* How long a sync takes on this node, at least; 0: it is not known. */
+uint64_t slow_disks_own_ms(const struct ha *ha);
+/* True if the primary is slow, and this standby should time its own disk. */
+bool slow_disks_is_time_wanted(const struct ha *ha);
+/* True if this primary is SILENT for a reason that no failover and no restart would cure. */
+bool slow_disks_excuse(const struct ha *ha);
+
 /* damage.c: a standby that ends again and again. */
 void damage_tick(struct ha *ha);
 /* True if its files are the reason, and nothing is lost if they are replaced. */

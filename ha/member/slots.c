@@ -142,8 +142,9 @@ static bool same_slots(const struct pg_slots *a, const struct pg_slots *b)
         a->primary == b->primary && a->is_primary_away == b->is_primary_away &&
         a->needs_no_copies == b->needs_no_copies && a->failover_slots == b->failover_slots &&
         a->needs_feedback == b->needs_feedback && a->is_change_due == b->is_change_due &&
-        a->wants_size == b->wants_size && a->slotless_count == b->slotless_count &&
-        a->repositories == b->repositories && a->knows_repositories == b->knows_repositories;
+        a->wants_size == b->wants_size && a->times_disk == b->times_disk &&
+        a->slotless_count == b->slotless_count && a->repositories == b->repositories &&
+        a->knows_repositories == b->knows_repositories;
 
     for (uint32_t i = 0; i < a->count && same; i++) {
         same = (a->items[i].absent_ms == 0) == (b->items[i].absent_ms == 0) &&
@@ -184,6 +185,7 @@ void slots_tick(struct ha *ha)
     slots.is_change_due = request_is_due(ha);
     slots.wants_size = space_is_size_wanted(ha);
     ha_find_repositories(ha, &slots);
+    slots.times_disk = slow_disks_is_time_wanted(ha);
     if (primary != NULL && !ha->settings.nofailover) {
         list_permanent(primary->permanent_slots, &slots);
     }

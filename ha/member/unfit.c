@@ -168,6 +168,11 @@ bool unfit_is_known(const struct ha *ha, uint64_t now_ms)
     if (facts->unfit == PG_UNFIT_BROKEN && facts->data == PG_DATA_BROKEN) {
         return timeout_ms != 0; /* Files that are gone do not come back. */
     }
+    /* Storage does not recover on all nodes at once, and then it has work waiting. */
+    if (facts->unfit == PG_UNFIT_SILENT && ha->unfit.excused_ms != 0 &&
+        time_since(now_ms, ha->unfit.excused_ms) < timeout_ms) {
+        return false;
+    }
     return timeout_ms != 0 && time_since(now_ms, facts->unfit_since_ms) >= timeout_ms;
 }
 
@@ -267,6 +272,26 @@ static void tell_borne_refusal(struct ha *ha)
     }
 }
 
+static void note_slow_disks(struct ha *ha)
+{
+    const struct pg_facts *facts = &ha->facts;
+
+    /* One that gives way is being stopped, or has let its lease go. */
+    if (ha->unfit.epoch == ha->cluster.last.epoch || !slow_disks_excuse(ha)) {
+        return;
+    }
+    ha->unfit.excused_ms = ha->now_ms;
+    if (ha->unfit.told_ms != facts->unfit_since_ms &&
+        time_since(ha->now_ms, facts->unfit_since_ms) >= ha->dynamic.primary_probe_timeout_ms) {
+        ha->unfit.told_ms = facts->unfit_since_ms;
+        ha_note(
+            ha, HA_NOTE_UNFIT, facts->start_epoch, ha->self,
+            "it stays primary, because a sync on its disk takes %llu ms, and no node with a faster "
+            "disk may take over; %s",
+            (unsigned long long)facts->disk_sync_took_ms, facts->why_unfit);
+    }
+}
+
 /* What people and the leader are told. It stays until the server is fit again, or another epoch has
  * begun. The files of initdb are not started before the first grant, so nothing would end it there.
  */
@@ -281,6 +306,7 @@ void unfit_tick(struct ha *ha)
     }
     note_moves(ha);
     tell_borne_refusal(ha);
+    note_slow_disks(ha);
     if (unfit_is_known(ha, ha->now_ms)) {
         if (!text_equal(ha->unfit.why, facts->why_unfit)) {
             text_copy_cut(ha->unfit.why, sizeof ha->unfit.why, facts->why_unfit);

@@ -243,6 +243,7 @@ struct ha_status {
     uint64_t unfit_epoch; /* My PostgreSQL of this epoch could not serve: others go before me. */
     char why_unfit[PG_TEXT_SIZE]; /* What is or was wrong with it; "" if it is fit to serve. */
     uint64_t lacked_tablespaces;  /* As in struct pg_facts. */
+    uint64_t disk_sync_ms;        /* See slow_disks_own_ms(). */
 
     /* For the choice of a primary, and for people. */
     bool novote; /* I stay a learner. */

@@ -99,6 +99,7 @@
     X(AT_ONCE, UINT, "guarded", guarded_epoch)                                            \
     X(AT_ONCE, UINT, "guarded.pause", guarded_pause)                                      \
     X(AT_ONCE, UINT, "unfit", unfit_epoch)                                                \
+    X(LATER, UINT, "disk.sync", disk_sync_ms)                                             \
     X(AT_ONCE, UINT, "lacked", lacked_tablespaces)                                        \
     X(AT_ONCE, SENTENCE, "unfit.why", why_unfit)                                          \
     X(AT_ONCE, BOOL, "novote", novote)                                                    \

@@ -119,6 +119,27 @@ enum status files_try_write(const struct files *files, struct err *err)
     return status;
 }
 
+enum status files_try_sync(const struct files *files, struct err *err)
+{
+    char path[FILES_PATH_SIZE];
+    enum status status = files_path(path, files->data_dir, "pg_wal/" PRODUCT_NAME ".sync", err);
+    int fd;
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    files_act_begin(files);
+    fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, files_mode_at(path));
+    if (fd == -1 || unlink(path) == -1 || write(fd, "\n", 1) != 1 || fdatasync(fd) == -1) {
+        status = files_sys_err(err, "write", path);
+    }
+    if (fd != -1) {
+        (void)close(fd); /* Its content does not matter. */
+    }
+    files_act_end(files);
+    return status;
+}
+
 static enum status try_tablespace(
     const char *path, const char *name, const void *context, struct err *err)
 {

@@ -10,6 +10,9 @@
  * disk that is only full counts as one that works. */
 MUST_CHECK enum status files_try_write(const struct files *files, struct err *err);
 
+/* Writes to a file in pg_wal, which loses its name at once, and syncs it exactly once. */
+MUST_CHECK enum status files_try_sync(const struct files *files, struct err *err);
+
 /* Syncs the directory of each tablespace. The status is CORRUPT if its disk reports an error. */
 MUST_CHECK enum status files_try_tablespaces(const struct files *files, struct err *err);
 

@@ -31,6 +31,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/monitor/health/held_uv.h"
 #include "pgctl/local/monitor/health/libraries_uv.h"
+#include "pgctl/local/monitor/health/sync_time_uv.h"
 #include "pgctl/local/monitor/health/tablespaces_uv.h"
 #include "pgctl/local/service/children_uv.h"
 #include "pgctl/local/service/connect_uv.h"
@@ -165,7 +166,12 @@ static void end(struct local *local, enum sql_failure failure, const char *why)
 
 static void on_committed(void *owner, const struct sql_result *result)
 {
-    end(owner, result->failure, result->text);
+    struct local *local = owner;
+
+    if (result->failure == SQL_FAILURE_NONE) {
+        local->facts.probe_committed_ms = clock_boot_ms();
+    }
+    end(local, result->failure, result->text);
 }
 
 static void on_connected(void *owner)
@@ -551,6 +557,7 @@ void probe_tick(struct local *local)
         return;
     }
     watch_disk(local);
+    sync_time_tick(local);
     refusal_tick(local);
     if (!probe->look_running && time_since(now_ms, probe->look_ms) >= LOCAL_TICK_MS) {
         look(local);
@@ -588,6 +595,6 @@ void probe_forget(struct local *local)
     local->facts.unfit = PG_FIT;
     local->facts.unfit_since_ms = 0;
     local->facts.why_unfit[0] = '\0';
-    local->facts.wal_stood_ms = 0;
+    local->facts.wal_stood_ms = local->facts.disk_sync_took_ms = 0;
     local->facts.waits_for_disk = false;
 }
