@@ -160,6 +160,13 @@ static uint32_t count_other_copies(const struct ha *ha)
     return count;
 }
 
+bool space_awaits_end(const struct ha *ha)
+{
+    return supply_needs_copy(ha) && ha->supply.is_for_space && !ha->reinit.wanted &&
+           ha->facts.data == PG_DATA_VALID &&
+           (ha->facts.run != PG_RUN_STOPPED || !postgres_is_measured(ha));
+}
+
 const char *space_why_kept(const struct ha *ha)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -173,7 +180,7 @@ const char *space_why_kept(const struct ha *ha)
     if (!runs_undamaged(ha, cluster_grantee(&ha->cluster))) {
         return "no primary with undamaged data is running";
     }
-    if (!standby_has_nothing_of_its_own(ha)) {
+    if (!space_awaits_end(ha) && !standby_has_nothing_of_its_own(ha)) {
         return "it may have commits that the primary is missing";
     }
     if (why_no_fit(ha) != NULL) {

@@ -25,6 +25,9 @@ void space_tick(struct ha *ha, bool lacks_wal);
 /* True if it has been stuck for so long that it is cloned, unless space_why_kept() objects. */
 bool space_is_overdue(const struct ha *ha);
 
+/* True while it is stopped for such a clone, until its files have shown where its WAL ends. */
+bool space_awaits_end(const struct ha *ha);
+
 /* Why the files of a stuck replica must not be deleted for a clone; NULL: they may. */
 const char *space_why_kept(const struct ha *ha);
 

@@ -168,13 +168,19 @@ bool standby_has_nothing_of_its_own(const struct ha *ha)
         !upstream_find(ha, &upstream)) {
         return false;
     }
-    return facts->wal_end.lsn == 0
-               ? ha->done.rewound_epoch == ha->cluster.epoch ||
-                     rejoin_is_on_line(
-                         &ha->cluster, upstream.timeline, &facts->record,
-                         postgres_position(ha).timeline)
-               : rejoin_decide(&ha->cluster, upstream.timeline, &facts->record, facts->wal_end) ==
-                     REJOIN_FOLLOW;
+    if (facts->wal_end.lsn != 0) {
+        return rejoin_decide(&ha->cluster, upstream.timeline, &facts->record, facts->wal_end) ==
+               REJOIN_FOLLOW;
+    }
+    if (ha->done.rewound_epoch == ha->cluster.epoch ||
+        rejoin_is_on_line(
+            &ha->cluster, upstream.timeline, &facts->record, postgres_position(ha).timeline)) {
+        return true;
+    }
+    /* It has not reached the timeline of the primary, so it matters where its WAL ends. */
+    return facts->run == PG_RUN_UP && facts->sql_ok && pg_has_told_end(facts) &&
+           rejoin_decide(&ha->cluster, upstream.timeline, &facts->record, upstream_own_end(ha)) ==
+               REJOIN_FOLLOW;
 }
 
 /* Torn files of which only this is known: they end too early. No comparison has found other WAL. */

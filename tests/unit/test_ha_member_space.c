@@ -299,6 +299,45 @@ static void test_a_former_primary_is_kept(void **state)
     assert_kept(PRIMARY, "commits that the primary is missing");
 }
 
+/* Replica 2 has missed the change of the primary. The other nodes are copies enough. */
+static void fill_and_replace_primary(void)
+{
+    begin(4);
+    fill(2);
+    lab->write_bytes = 100;
+    lab_run(lab, 1000);
+    lab->write_bytes = 0;
+    lab_run(lab, 1000);
+    lab_switchover(lab, PRIMARY, PRIMARY, 3, 1);
+    lab_run(lab, 15000);
+    assert_int_equal(lab_primary(lab), 3);
+    assert_true(pg(2)->timeline < pg(3)->timeline);
+    facts(3)->space.size.data_bytes = 1000 * MB;
+}
+
+static void test_one_that_has_not_reached_the_new_timeline_is_cloned(void **state)
+{
+    (void)state;
+    fill_and_replace_primary();
+    pg(2)->stop_ms = 3000;
+    live(5 * MINUTE_MS);
+    assert_int_equal(clones(2), 1);
+}
+
+static void test_but_not_if_its_files_show_wal_behind_the_fork(void **state)
+{
+    (void)state;
+    fill_and_replace_primary();
+    for (int i = 0; i < 40000 && pg(2)->action.kind != PG_ACTION_STOP; i++) {
+        lab_step(lab);
+    }
+    assert_int_equal(pg(2)->action.kind, PG_ACTION_STOP);
+    pg(2)->lsn = pg(3)->lsn + MB;
+    lab_node(lab, 2)->ha->dynamic.use_pg_rewind = lab_node(lab, 2)->ha->dynamic.clone_diverged =
+        false;
+    assert_kept(2, "commits that the primary is missing");
+}
+
 static void set_everywhere(bool pause, bool clones_without_wal)
 {
     for (uint64_t id = 1; id <= lab->node_count; id++) {
@@ -588,6 +627,8 @@ int main(void)
         TEST(test_a_delayed_replica_is_kept),
         TEST(test_a_replay_that_is_paused_or_waits_for_a_query_is_kept),
         TEST(test_a_former_primary_is_kept),
+        TEST(test_one_that_has_not_reached_the_new_timeline_is_cloned),
+        TEST(test_but_not_if_its_files_show_wal_behind_the_fork),
         TEST(test_nothing_is_cloned_in_a_pause_or_against_the_setting),
         TEST(test_a_full_replica_that_keeps_up_is_left_alone),
         TEST(test_progress_begins_the_five_minutes_again),
