@@ -108,6 +108,7 @@ struct pg_record {
     /* With this marker the files had other WAL than the primary before their fork; 0: never. Only
      * `reinit` replaces them while they have that marker. */
     uint64_t kept_epoch;
+    bool is_kept_alone; /* They are kept for another reason: see pg_action.keeps_commits. */
     struct pg_wal_loss wal_loss; /* The last one that these files were on either side of. */
 };
 
@@ -693,6 +694,9 @@ struct pg_action {
     bool basebackup_only;  /* CLONE: use no other method of the settings. */
     bool is_reinit;        /* CLONE: an operator has asked for it, so the old files may go first. */
     bool has_spare_copies; /* CLONE: the old files may go first if they cannot be kept. */
+    /* CLONE, REWIND: if the WAL behind `shared_lsn` may have a commit, the action fails, and the
+     * record gets `kept_epoch`. */
+    bool keeps_commits;
     enum pg_demotion demotion; /* FOLLOW the other site. */
     /* FOLLOW an unproven server: where the WAL of this node ends. FETCH: where that of `upstream`
      * does. */

@@ -68,6 +68,9 @@ void record_print(const struct pg_record *record, char text[RECORD_TEXT_SIZE])
     if (record->kept_epoch != 0) {
         text_addf(&out, "kept_epoch: %" PRIu64 "\n", record->kept_epoch);
     }
+    if (record->is_kept_alone) {
+        text_add(&out, "kept_alone: yes\n");
+    }
     if (record->wal_loss.wall_ms != 0) {
         print_wal_loss(&record->wal_loss, &out);
     }
@@ -125,6 +128,7 @@ static bool parse_fields(const char *text, struct pg_record *record)
     if (!lines_number(text, "kept_epoch", 10, UINT64_MAX, &record->kept_epoch)) {
         record->kept_epoch = 0;
     }
+    record->is_kept_alone = lines_value(text, "kept_alone", value, sizeof value);
     record->wal_loss = parse_wal_loss(text);
     return true;
 }

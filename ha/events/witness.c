@@ -414,7 +414,7 @@ static void review(struct recorder *recorder, const struct ha *ha, const struct 
         sign(own, ha);
     }
     if (!own->has_other_wal && change.from_epoch != 0 &&
-        (ha->facts.record.kept_epoch == change.from_epoch ||
+        ((ha->facts.record.kept_epoch == change.from_epoch && !ha->facts.record.is_kept_alone) ||
          (ha->facts.record.marker_epoch == change.from_epoch && wal_loss_holds(ha)))) {
         own->has_other_wal = true;
         sign(own, ha);

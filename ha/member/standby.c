@@ -99,6 +99,14 @@ static bool was_restored_since(const struct ha *ha)
            grant->epoch > postgres_marker(ha);
 }
 
+/* After a restore the operator has given those commits up. A standby leader takes no `reinit`. */
+static bool may_have_lone_commits(const struct ha *ha, const struct pg_upstream *upstream)
+{
+    return rejoin_has_committed_alone(&ha->cluster, &ha->facts.record) && !ha->reinit.wanted &&
+           (ha->facts.data == PG_DATA_VALID || ha->facts.data == PG_DATA_BROKEN) &&
+           !upstream->remote && !was_restored_since(ha);
+}
+
 static void rebuild(
     struct ha *ha, enum pg_action_kind kind, const struct pg_upstream *upstream, const char *why)
 {
@@ -118,6 +126,11 @@ static void rebuild(
         action_stop_server(ha, ha->reinit.wanted ? PG_STOP_IMMEDIATE : PG_STOP_FAST, why);
         return;
     }
+    /* The end of its WAL decides whether these files may go. */
+    if (space_awaits_end(ha) || (may_have_lone_commits(ha, upstream) &&
+                                 ha->facts.data == PG_DATA_VALID && !postgres_is_measured(ha))) {
+        return;
+    }
     if (kind == PG_ACTION_CLONE && !upstream->remote && !upstream_may_choose_clone_source(ha)) {
         return;
     }
@@ -129,9 +142,14 @@ static void rebuild(
         .basebackup_only = ha->reinit.wanted && ha->reinit.from_leader,
         .is_reinit = ha->reinit.wanted,
         .has_spare_copies = supply_has_spare_copies(ha),
+        .keeps_commits = may_have_lone_commits(ha, upstream),
         .shared_lsn = find_shared(ha),
         .shares_more = was_restored_since(ha),
     };
+    if (action.keeps_commits && ha->facts.wal_end.lsn == 0) { /* A rewind may still find the end. */
+        action.shared_lsn =
+            cluster_shared_lsn(&ha->cluster, ha->facts.record.marker_epoch, ha->cluster.last.epoch);
+    }
     if (kind == PG_ACTION_CLONE && !upstream->remote) {
         upstream_choose_clone_source(ha, &action.upstream);
     } else if (upstream->unproven) {

@@ -123,8 +123,12 @@ const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
     }
     if (facts->record.kept_epoch != 0 && facts->record.kept_epoch == facts->record.marker_epoch &&
         facts->data != PG_DATA_PARTIAL) {
-        return "it may have the only copy of commits that the primary lost in a revert to a "
-               "snapshot: copy its data directory, and then run `" WORDS_REINIT "`";
+        return facts->record.is_kept_alone
+                   ? "it may have the only copy of commits that it acknowledged without a replica: "
+                     "see `" CTL_NAME " lost`, copy its data directory, and then run `" WORDS_REINIT
+                     "`"
+                   : "it may have the only copy of commits that the primary lost in a revert to a "
+                     "snapshot: copy its data directory, and then run `" WORDS_REINIT "`";
     }
     if (ha->dynamic.pause && ha->dynamic.operation.kind[0] != '\0') {
         return "it cannot follow the primary until the command that paused the cluster has "

@@ -259,6 +259,20 @@ bool rejoin_is_of_other_era(const struct cluster *cluster, const struct pg_recor
            (marked == NULL || !marked->standby);
 }
 
+/* The record may name an earlier epoch than the grant, if that one ended before its marker. */
+bool rejoin_has_committed_alone(const struct cluster *cluster, const struct pg_record *record)
+{
+    for (uint32_t i = 0; i < cluster->history_count && record->marker_epoch != 0; i++) {
+        const struct cluster_grant *grant = &cluster->history[i];
+
+        if (grant->ended_alone && grant->data_dir_id == record->data_dir_id &&
+            grant->epoch >= record->marker_epoch) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct pg_forks rejoin_find_forks(
     const struct cluster *cluster, uint32_t primary_timeline, uint32_t own_timeline)
 {

@@ -41,6 +41,12 @@ enum rejoin rejoin_decide(
 bool rejoin_is_of_other_era(const struct cluster *cluster, const struct pg_record *record);
 
 /*
+ * True if these files committed without a synchronous replica until their grant ended, and have not
+ * reached a later epoch. What they have off the line may be the only copy of acknowledged commits.
+ */
+bool rejoin_has_committed_alone(const struct cluster *cluster, const struct pg_record *record);
+
+/*
  * Where the line of `cluster->last` has left `own_timeline` and the timelines after it. A primary
  * that was replaced may have written more there, and may have archived it. If there are too many
  * such places, the oldest are left out.

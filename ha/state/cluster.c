@@ -849,12 +849,32 @@ static void add_grantees_sync(struct cluster *cluster, const struct command *com
     add_sync(cluster, &rule);
 }
 
+/* A rule that names its own owner is dropped when a standby has those commits, but also when an
+ * operator has given them up. The owner may return much later, so its newest grant remembers it. */
+static void note_ended_alone(struct cluster *cluster, const struct cluster_sync *rule)
+{
+    if (rule->count != 1 || rule->standbys[0].node != rule->owner) {
+        return;
+    }
+    for (uint32_t i = cluster->history_count; i > 0; i--) {
+        struct cluster_grant *owned = &cluster->history[i - 1];
+
+        if (owned->node == rule->owner && owned->data_dir_id == rule->data_dir_id) {
+            owned->ended_alone = true;
+            return;
+        }
+    }
+}
+
 static bool grant(
     struct cluster *cluster, const struct command *command, uint64_t term, uint64_t index)
 {
     if (cluster->phase != CLUSTER_REVOKED || command->epoch != cluster->epoch ||
         command->node == 0) {
         return false;
+    }
+    for (uint32_t i = 0; i < cluster->sync_count; i++) {
+        note_ended_alone(cluster, &cluster->sync[i]);
     }
     add_grantees_sync(cluster, command);
     if (cluster->system_identifier == 0) {

@@ -110,6 +110,8 @@ struct cluster_grant {
     bool torn;     /* Its tables may have changes of WAL that it has lost (rule 35). */
     bool standby;  /* The grantee follows a primary outside of this cluster. */
     bool served;   /* SERVING was decided. */
+    /* At a later GRANT, no replica was known to have the commits for which it waited for nobody. */
+    bool ended_alone;
     struct pg_position served_at; /* The timeline and the end of the epoch's first commit. */
     uint64_t wall_ms;
     char name[CLUSTER_NAME_SIZE]; /* The name of the node at that time. */

@@ -73,6 +73,7 @@ static const struct field grant_fields[] = {
     FIELD_BOOL("torn", struct cluster_grant, torn),
     FIELD_BOOL("standby", struct cluster_grant, standby),
     FIELD_BOOL("served", struct cluster_grant, served),
+    FIELD_BOOL("alone", struct cluster_grant, ended_alone),
     FIELDS_POSITION("served.", struct cluster_grant, served_at),
     FIELD_UINT("wall", struct cluster_grant, wall_ms),
     FIELD_TEXT("name", struct cluster_grant, name),

@@ -1484,8 +1484,26 @@ static bool keep_other_wal(struct pg_model *model, const struct pg_model *from)
         return false;
     }
     model->record.kept_epoch = model->record.marker_epoch;
+    model->record.is_kept_alone = false;
     set_record(model);
     fail(model, "it has other WAL, so this node keeps its files");
+    return true;
+}
+
+/* As lost_keep(). Each record counts as a commit. */
+static bool keep_commits(struct pg_model *model)
+{
+    const struct pg_action *action = &model->action;
+    const uint64_t end_lsn = model->facts.wal_end.lsn;
+
+    if (model->step != 0 || !action->keeps_commits ||
+        (end_lsn != 0 && (action->shared_lsn == 0 || end_lsn <= action->shared_lsn))) {
+        return false;
+    }
+    model->record.kept_epoch = model->record.marker_epoch;
+    model->record.is_kept_alone = true;
+    set_record(model);
+    fail(model, "it has committed alone, so this node keeps its files");
     return true;
 }
 
@@ -1519,7 +1537,7 @@ static void step_clone(struct pg_model *model)
         fail(model, "cannot clone");
         return;
     }
-    if (keep_other_wal(model, from)) {
+    if (keep_other_wal(model, from) || keep_commits(model)) {
         return;
     }
     if (model->step == 0 && !clear_way(model)) {
@@ -1560,7 +1578,7 @@ static void step_rewind(struct pg_model *model)
         fail(model, "cannot rewind");
         return;
     }
-    if (keep_other_wal(model, from)) {
+    if (keep_other_wal(model, from) || keep_commits(model)) {
         return;
     }
     if (model->step == 0 && !model->action.upstream.remote &&

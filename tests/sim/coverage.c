@@ -246,6 +246,7 @@ static void report_sync(struct tally *tally)
         [SIM_CASE_ERA_UNSERVED] = "an era that never served stops the old primary",
         [SIM_CASE_ERA_REFUSED] = "a retired node refuses recover",
         [SIM_CASE_ERA_REINIT] = "data of an older era wait for reinit",
+        [SIM_CASE_LONE_REINIT] = "a primary that committed alone waits for reinit",
         [SIM_CASE_SLOW_DISK] = "service comes back on slow disks",
         [SIM_CASE_SHORT_OUTAGE] = "all links are down for about a second",
         [SIM_CASE_CROSS_SITE] = "synchronous_cross_site passes over a standby",

@@ -15,6 +15,7 @@
 #include "ha/report/view.h"
 #include "tests/lib/chance.h"
 #include "tests/sim/last_copy.h"
+#include "tests/sim/lone_commits.h"
 #include "tests/sim/world.h"
 
 #define LOST_RECORDS_MAX 40
@@ -96,6 +97,10 @@ void sim_snapshot_rebuild_kept(struct world *world)
         if (sim_is_awake(node) && !node->ended && !node->ha->reinit.wanted &&
             node->pg.record.kept_epoch != 0 &&
             node->pg.record.kept_epoch == node->pg.record.marker_epoch) {
+            if (node->pg.record.is_kept_alone) {
+                lone_commits_give_up(node);
+                continue;
+            }
             CHECK(node, world->has_returned, "rule 45: it keeps its files without a snapshot");
             if (last_copy_is_told(node)) {
                 faults_ask_local(node, HA_LOCAL_REINIT);

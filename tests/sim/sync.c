@@ -131,8 +131,9 @@ static void check_standby(
 }
 
 static void check_rule(
-    struct sim_node *leader, const struct cluster_sync *rule, const struct sim_node *primary)
+    struct sim_node *leader, const struct cluster_sync *rule, struct sim_node *primary)
 {
+    primary->was_left_alone = primary->was_left_alone || names(rule, primary);
     CHECK(
         leader, !leader->dynamic.sync_strict || !names(rule, primary),
         "lets commits wait for nobody, with synchronous_mode_strict");

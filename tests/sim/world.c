@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "tests/lib/chance.h"
+#include "tests/sim/lone_commits.h"
 #include "tests/sim/old_reads.h"
 
 #define COPY_EVERY_US (7 * SECOND)
@@ -329,7 +330,10 @@ static void acknowledge(struct world *world, struct sim_node *node, struct sim_c
         world->lost++; /* Nothing inside a machine can prevent it at once. */
         return;
     }
-    commit.synchronous = commit.synchronous || is_kept_here(node, commit.epoch);
+    if (is_kept_here(node, commit.epoch)) {
+        commit.synchronous = true;
+        lone_commits_note(node, commit);
+    }
     world->commits[world->commit_count++] = commit;
 }
 
@@ -444,6 +448,7 @@ void world_run_one(struct world *world, uint64_t end_us)
     for (uint32_t i = 0; i < world->node_count; i++) {
         coverage_observe(&world->nodes[i]);
         sim_snapshot_watch(&world->nodes[i]);
+        lone_commits_watch(&world->nodes[i]);
     }
     if (world->aim.node != NULL) {
         sim_sync_strike(world);

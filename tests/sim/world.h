@@ -139,6 +139,7 @@ enum sim_case {
     SIM_CASE_ERA_UNSERVED,
     SIM_CASE_ERA_REFUSED,
     SIM_CASE_ERA_REINIT,
+    SIM_CASE_LONE_REINIT,
     SIM_CASE_SLOW_DISK,
     SIM_CASE_SHORT_OUTAGE,
     SIM_CASE_CROSS_SITE,
@@ -322,6 +323,10 @@ struct sim_node {
     bool has_found_its_end; /* While it had these files, its daemon knew where their WAL ends. */
     uint64_t held_ms;       /* Since when its PgBouncer holds clients back; 0: it does not. */
     uint64_t held_since_ms; /* As its daemon counts. */
+
+    bool was_left_alone; /* A synchronous rule has been proposed by which it waits for nobody. */
+    struct sim_commit lone_commit; /* Its last commit by such a rule; id 0: none. */
+    uint64_t lone_async_index;     /* world.async_index at that time. */
 
     /* What the checks remember of this node. */
     bool observed;

@@ -175,6 +175,7 @@ static void some_grant(struct cluster_grant *grant, uint64_t epoch)
     grant->torn = some_bool();
     grant->standby = some_bool();
     grant->served = some_bool();
+    grant->ended_alone = some_bool();
     grant->served_at = some_position();
     grant->wall_ms = some_u64();
     some_text(grant->name, sizeof grant->name);

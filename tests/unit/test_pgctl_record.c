@@ -22,6 +22,7 @@ static const struct pg_record full = {
     .doubt = UINT64_MAX,
     .doubt_id = UINT64_MAX - 1,
     .kept_epoch = UINT64_MAX - 2,
+    .is_kept_alone = true,
     .wal_loss =
         {.wall_ms = UINT64_MAX, .epoch = UINT64_MAX - 3, .lsn = UINT64_MAX - 4, .is_kept = true},
 };
@@ -51,6 +52,7 @@ static void test_a_record_comes_back_as_it_was(void **state)
     assert_int_equal(back.doubt, full.doubt);
     assert_int_equal(back.doubt_id, full.doubt_id);
     assert_int_equal(back.kept_epoch, full.kept_epoch);
+    assert_true(back.is_kept_alone);
     assert_int_equal(back.wal_loss.wall_ms, full.wal_loss.wall_ms);
     assert_int_equal(back.wal_loss.epoch, full.wal_loss.epoch);
     assert_int_equal(back.wal_loss.lsn, full.wal_loss.lsn);

@@ -2,8 +2,8 @@
  * Before a data directory is rewound or cloned: the transactions that only it has are reported, and
  * their WAL is copied.
  *
- * Nothing here keeps a node from coming back. What fails is said in the log, and the action goes
- * on.
+ * What fails is said in the log, and the action goes on. Only an action with `keeps_commits` needs
+ * proof that this WAL has no commit. Without that proof the files stay until `reinit`.
  */
 #include "pgctl/local/action/lost_uv.h"
 
@@ -24,6 +24,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/connect_uv.h"
+#include "pgctl/local/service/record_uv.h"
 #include "pgctl/os/subprogram_sys.h"
 
 /* pg_waldump reads some 500 MB/s. */
@@ -36,8 +37,17 @@ struct lost {
     uint32_t timeline;     /* Of the server, when the reports were read. */
     struct files_lost wal; /* What the running action keeps. */
     uint64_t from_lsn;     /* Only this node has the WAL behind it; 0: it has none. */
+    bool may_have_commits; /* That WAL has one, or some of it could not be read. */
 };
 LOCAL_STATE(lost);
+
+static void fail_for_kept_files(struct local *local, struct job *job)
+{
+    (void)job;
+    local_fail(
+        local, "this node keeps its files, because they may have the only copy of commits that it "
+               "acknowledged without a replica");
+}
 
 static void go_on(struct local *local)
 {
@@ -46,12 +56,17 @@ static void go_on(struct local *local)
     ASSERT(next != NULL);
     local->awaits.lost_next = NULL;
     step_tell(local, "");
-    next(local);
+    if (local->action.keeps_commits && local->lost->may_have_commits) {
+        record_keep_files(local, true, fail_for_kept_files);
+    } else {
+        next(local);
+    }
 }
 
 static void give_up(struct local *local, const char *why)
 {
     log_warning("could not report the transactions that exist only on this node: %s", why);
+    local->lost->may_have_commits = true;
     go_on(local);
 }
 
@@ -131,6 +146,7 @@ static void after_finish(struct local *local, struct job *job)
             "and \"%s\"",
             report->transactions, is_one ? "transaction is" : "transactions are",
             is_one ? "is" : "are", report->first_commit, report->last_commit, args->lost_wal.dir);
+        local->lost->may_have_commits = true;
         local->lost->timeline = 0; /* The history of files that go proves nothing. */
         lost_read(local);
     } else if (args->lost_wal.first_lsn <= report->from_lsn) {
@@ -143,6 +159,7 @@ static void after_finish(struct local *local, struct job *job)
             local, (struct pg_position){
                        .timeline = report->timeline - 1, .lsn = args->lost_wal.first_lsn});
     } else {
+        local->lost->may_have_commits |= args->lost_wal.first_lsn > report->from_lsn;
         go_on(local);
     }
 }
@@ -245,8 +262,12 @@ static void copy_up_to(struct local *local, struct pg_position end)
     struct job *job;
     struct begin_args *args;
 
-    if (local->lost->from_lsn == 0 || !local->control_known || end.lsn <= local->lost->from_lsn ||
-        is_reported(local, end.timeline, local->lost->from_lsn)) {
+    if (local->lost->from_lsn == 0 || end.lsn <= local->lost->from_lsn) {
+        go_on(local);
+        return;
+    }
+    if (!local->control_known || is_reported(local, end.timeline, local->lost->from_lsn)) {
+        local->lost->may_have_commits = true;
         go_on(local);
         return;
     }
@@ -387,6 +408,7 @@ void lost_keep(struct local *local, local_step *next)
     ASSERT(local->busy && local->awaits.lost_next == NULL);
     local->awaits.lost_next = next;
     local->lost->from_lsn = local->action.shared_lsn;
+    local->lost->may_have_commits = local->facts.wal_end.lsn == 0;
     if (local->action.shares_more && local->action.shared_lsn != 0 &&
         local->action.upstream.node != 0 &&
         local->action.upstream.timeline > local->facts.wal_end.timeline) {

@@ -13,7 +13,7 @@ void lost_read(struct local *local);
 void lost_watch(struct local *local);
 
 /* Reports and copies what only this node has behind action.shared_lsn. Then the action goes on with
- * `next`, whether this has succeeded or not. */
+ * `next`, whether this has succeeded or not, unless action.keeps_commits forbids that. */
 void lost_keep(struct local *local, local_step *next);
 
 #endif

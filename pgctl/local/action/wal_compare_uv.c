@@ -123,7 +123,7 @@ static void conclude(struct local *local)
 
     pg_lsn_print(compare->end_lsn, end);
     if (wal_has_diverged(&compare->found) && compare->guards_files) {
-        record_keep_files(local, fail_for_kept_files);
+        record_keep_files(local, false, fail_for_kept_files);
     } else if (wal_has_diverged(&compare->found)) {
         if (compare->next == NULL) {
             high_water_put_out_of_reach(local);

@@ -148,12 +148,13 @@ void record_end_doubt(struct local *local)
     write_record(local, &record);
 }
 
-void record_keep_files(struct local *local, job_next *next)
+void record_keep_files(struct local *local, bool is_kept_alone, job_next *next)
 {
     struct job *job = job_new(local, work_write_record, next);
 
     job->record = local->record;
     job->record.kept_epoch = job->record.marker_epoch;
+    job->record.is_kept_alone = is_kept_alone;
     record_begin(job);
     job_submit_action(job);
 }

@@ -37,7 +37,7 @@ void record_note_doubt(struct local *local, enum pg_doubt doubt, uint32_t oid);
 /* Takes that note away. No action may run. */
 void record_end_doubt(struct local *local);
 /* A step of an action: notes there that only `reinit` may replace these files. */
-void record_keep_files(struct local *local, job_next *next);
+void record_keep_files(struct local *local, bool is_kept_alone, job_next *next);
 /* A step of an action: gives the data directory another id there. If that fails, so does the
  * action. */
 void watch_renew_id(struct local *local, job_next *next);
