@@ -9,6 +9,7 @@
 
 #include "api/calls.h"
 #include "base/text.h"
+#include "conf/hba.h"
 #include "conf/limits_json.h"
 #include "conf/secrets.h"
 #include "conf/tree_json.h"
@@ -268,7 +269,8 @@ static void refuse_size(struct exchange *exchange)
 }
 
 /* Has `wanted` decided in place of the version that is there; the answer is the new text. */
-static void set_config(struct exchange *exchange, const struct ha_view *view, struct node *wanted)
+static void set_config(
+    struct exchange *exchange, const struct ha_view *view, struct node *wanted, bool replaces)
 {
     const struct cluster *cluster = view->cluster;
     struct command *command = &exchange->action->command;
@@ -283,6 +285,9 @@ static void set_config(struct exchange *exchange, const struct ha_view *view, st
             STATUS_OK) {
         answer_sentence(exchange, 503, err.text);
         return;
+    }
+    if (replaces) {
+        hba_keep_bans(exchange->tree, wanted, before);
     }
     if (!unmask(exchange, cluster, wanted, before, kept) || !is_valid(exchange, wanted, before) ||
         (pauses(before) && !pauses(wanted) && !may_resume(exchange, view))) {
@@ -344,7 +349,7 @@ void call_config_put(struct exchange *exchange)
         refuse_size(exchange);
     } else if (is_newest(exchange, show.view)) {
         drop_ended_note(config);
-        set_config(exchange, show.view, config);
+        set_config(exchange, show.view, config, true);
     }
 }
 
@@ -370,7 +375,7 @@ void call_config_patch(struct exchange *exchange)
     drop_ended_note(config);
     if (tree_merge(exchange->tree, config, exchange->body)) {
         drop_ended_note(config);
-        set_config(exchange, show.view, config);
+        set_config(exchange, show.view, config, false);
         return;
     }
     /* After a start it may look so, although others have changed it meanwhile. */

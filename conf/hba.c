@@ -353,6 +353,15 @@ bool hba_is_ban(const struct hba_rule *rule)
            hba_without_comment(rule->line).length <= HBA_BAN_BYTES;
 }
 
+void hba_keep_bans(struct tree *tree, struct node *config, const struct node *stored)
+{
+    const struct node *bans = stored == NULL ? NULL : tree_child(stored, "manual_rejects");
+
+    if (bans != NULL && tree_child(config, "manual_rejects") == NULL) {
+        tree_put(tree, config, "manual_rejects", tree_copy(tree, bans));
+    }
+}
+
 void hba_check_bans(const struct node *lines, struct problems *problems)
 {
     for (const struct node *at = lines == NULL ? NULL : lines->first; at != NULL; at = at->next) {

@@ -42,6 +42,7 @@ struct admission {
     struct node *config;
     char etag[CLIENT_ETAG_SIZE];
     struct admit_rules rules;
+    struct hba_order bans;    /* manual_rejects, which each node puts above these rules. */
     struct admit_sites sites; /* Only a reject has any. */
 };
 
@@ -185,6 +186,27 @@ static enum status change_one(struct admission *job, struct admit_logins logins,
     return admit_allow(&job->rules, logins, err);
 }
 
+/* This command changes no manual reject, so it cannot let in the logins that one covers. */
+static enum status check_bans(
+    const struct admission *job, struct admit_logins logins, struct err *err)
+{
+    const struct hba_entry asked = admit_make_rule(job->rules.tree, logins, "reject");
+    const size_t at = hba_order_find_cover(&job->bans, &asked, job->rules.samenet);
+    char quoted[256];
+    struct text text;
+
+    if (at == job->bans.count) {
+        return STATUS_OK;
+    }
+    text_init(&text, quoted, sizeof quoted);
+    hba_order_quote(&job->bans.entries[at], &text);
+    return ERR(
+        err, REFUSED,
+        "the manual rule %s rejects these logins, so nothing was changed. First delete that line "
+        "from pg_hba.conf on the primary, and reload",
+        quoted);
+}
+
 static enum status change_rules(struct tree *tree, struct admission *job, struct err *err)
 {
     const struct node *old = hba_lines(&job->node.postgresql);
@@ -209,10 +231,19 @@ static enum status change_rules(struct tree *tree, struct admission *job, struct
         .samenet = hba_order_find_samenet(tree, job->cluster),
         .order = hba_order_read(tree, old),
     };
-    for (const struct node *at = job->addresses->first;
-         at != NULL && !job->rejects && !job->removes; at = at->next) {
+    job->bans = hba_order_read(tree, job->node.dynamic.manual_rejects);
+    for (const struct node *at = job->addresses->first; at != NULL && job->rejects == job->removes;
+         at = at->next) {
+        const size_t present = job->rules.present.count;
+
         logins.address = at->text;
-        admit_note_present(&job->rules, logins);
+        if (!job->removes) {
+            admit_note_present(&job->rules, logins);
+        }
+        /* A rule that is there already may be an exception from the ban. */
+        if (job->rules.present.count == present && check_bans(job, logins, err) != STATUS_OK) {
+            return err->status;
+        }
     }
     if (copies_samenet(job)) {
         return admit_like_samenet(&job->rules, job->addresses, err);
@@ -282,9 +313,9 @@ static bool is_contrary(
     return false;
 }
 
-static void add_contrary(const struct admission *job, struct text *out)
+static void add_contrary_of(
+    const struct admission *job, const struct hba_order *order, const char *what, struct text *out)
 {
-    const struct hba_order *order = &job->rules.order;
     uint32_t count = 0;
 
     for (size_t i = 0; i < order->count && count <= NOTES_MAX; i++) {
@@ -294,13 +325,19 @@ static void add_contrary(const struct admission *job, struct text *out)
         }
         if (count++ == 0) {
             text_addf(
-                out, "These rules stay, and can still %s some of the same logins:\n",
+                out, "These %s stay, and can still %s some of the same logins:\n", what,
                 job->rejects == job->removes ? "reject" : "allow");
         }
         text_add(out, "    ");
         visible_add(out, count > NOTES_MAX ? "..." : order->entries[i].text);
         text_add(out, "\n");
     }
+}
+
+static void add_contrary(const struct admission *job, struct text *out)
+{
+    add_contrary_of(job, &job->rules.order, "rules", out);
+    add_contrary_of(job, &job->bans, "manual rejects of the primary's pg_hba.conf", out);
 }
 
 /* What the rules will not do, although the user may expect it. */

@@ -26,6 +26,7 @@
 #include "cli/prompt_sys.h"
 #include "cli/restarts.h"
 #include "conf/conf.h"
+#include "conf/hba.h"
 #include "conf/misspelt.h"
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
@@ -140,6 +141,7 @@ static int read_file(struct ctl *ctl, const char *path, struct node **root)
 /* The configuration as the options want it, made from a copy of what there is. */
 static int make_wanted(struct ctl *ctl, const struct change *change, struct node **config)
 {
+    const struct node *stored = *config;
     struct node *patch = NULL;
     int status = CTL_OK;
 
@@ -160,7 +162,11 @@ static int make_wanted(struct ctl *ctl, const struct change *change, struct node
             (void)tree_merge(&ctl->tree, *config, patch);
         }
     }
-    return status != CTL_OK ? status : apply_settings(ctl, change, *config);
+    if (status != CTL_OK) {
+        return status;
+    }
+    hba_keep_bans(&ctl->tree, *config, stored);
+    return apply_settings(ctl, change, *config);
 }
 
 static enum colour colour_of(char mark)

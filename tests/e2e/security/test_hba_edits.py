@@ -1,5 +1,7 @@
 """What is edited by hand in a generated pg_hba.conf stays in force."""
 
+import json
+
 import psycopg2
 import pytest
 
@@ -118,6 +120,17 @@ def test_a_reject_on_the_primary_spreads_and_so_does_its_removal(lab):
     delete_line(lab, old, REJECT)
     switch_to(lab, old)
     await_all(lab, "banned", "rejects")
+
+    # Neither an older file nor `admit` lifts a ban.
+    config = settings(lab)
+    older = {key: value for key, value in config.items() if key != "manual_rejects"}
+    assert lab.rest(old, "/config", "PUT", older)[0] == 200
+    (lab.dir / "older.json").write_text(json.dumps(older))
+    lab.ctl("edit-config", "--force", "--replace", str(lab.dir / "older.json"))
+    for words in (["192.0.2.0/24"], ["--reject", "--remove"]):
+        refusal = lab.ctl("admit", "--force", "--role", "banned", *words, check=False)
+        assert refusal.returncode == 1 and REJECT in refusal.stderr
+    assert settings(lab) == config
 
     delete_line(lab, old, "host all guest")
     await_all(lab, "guest", "password")
