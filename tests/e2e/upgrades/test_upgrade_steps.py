@@ -7,7 +7,8 @@ import release_sort_order as sort_order
 from lab import ROOT, now
 from release import NEWEST, primary_last, switch, upgrade
 
-STEPS: set[str] = set()  # The commands of "Before you upgrade" that this file runs.
+# The commands of "Before you upgrade" that this file runs.
+STEPS = {"pgbatonctl edit-config -s strict_reads=true"}
 
 
 def test_these_are_the_commands_of_the_changelog_that_change_settings():
@@ -80,3 +81,7 @@ def test_logical_slots_and_their_copies_miss_no_row_in_a_rolling_upgrade():
         assert sort_order.wait_for_record(lab) == record
         codes = {finding["code"] for finding in lab.rest(first, "/cluster")[1]["findings"]}
         assert not codes & {"slot_lost_in_failover", "sort_order_differs", "indexes_need_rebuild"}
+
+        for step in STEPS:
+            lab.ctl(*step.split()[1:], "--force")
+        assert lab.rest(first, "/config")[1] == {**config, "strict_reads": True}
