@@ -466,6 +466,11 @@ int sql_pq_backend_pid(const struct sql_pq *pq)
     return PQbackendPID(pq->conn);
 }
 
+uint32_t sql_pq_server_major(const struct sql_pq *pq)
+{
+    return (uint32_t)PQserverVersion(pq->conn) / 10000;
+}
+
 /* A query with BEGIN that has failed leaves its transaction open, and the next would fail too. */
 static int send_query(PGconn *conn, const char *text)
 {

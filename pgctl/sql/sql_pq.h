@@ -107,6 +107,9 @@ enum sql_pq_wait sql_pq_wait(const struct sql_pq *pq);
 int sql_pq_socket(const struct sql_pq *pq);      /* -1: none */
 int sql_pq_backend_pid(const struct sql_pq *pq); /* 0: none */
 
+/* The major version of the server; 0 before the login. */
+uint32_t sql_pq_server_major(const struct sql_pq *pq);
+
 /*
  * Sends a query and copies its text. The state must be IDLE, and becomes BUSY or FAILED. A command
  * that streams WAL fails in any case: with the error of the server if it has one, else with OTHER

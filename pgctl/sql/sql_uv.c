@@ -718,6 +718,11 @@ pid_t sql_backend_pid(const struct sql *sql)
     return sql->state == STATE_UP ? sql_pq_backend_pid(sql->pq) : 0;
 }
 
+uint32_t sql_server_major(const struct sql *sql)
+{
+    return sql->state == STATE_UP ? sql_pq_server_major(sql->pq) : 0;
+}
+
 bool sql_add_password(
     struct sql *sql, struct text *text, const char *user, const char *password, bool is_md5)
 {

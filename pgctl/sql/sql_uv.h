@@ -102,6 +102,9 @@ bool sql_is_by_socket(const struct sql *sql);
 /* The process that serves this connection, as the server says; 0: there is no connection. */
 pid_t sql_backend_pid(const struct sql *sql);
 
+/* The major version of the server; 0 while there is no connection. */
+uint32_t sql_server_major(const struct sql *sql);
+
 /* See sql_pq_add_password(). There must be a connection. */
 MUST_CHECK bool sql_add_password(
     struct sql *sql, struct text *text, const char *user, const char *password, bool is_md5);

@@ -59,10 +59,7 @@
 #include "pgctl/local/service/connect_uv.h"
 #include "pgctl/local/service/hosts_uv.h"
 #include "pgctl/local/slots/replica_slots_uv.h"
-#include "pgctl/os/programs_sys.h"
 #include "pgctl/record.h"
-
-#define VERSION_MS 10000
 
 #define BASEBACKUP_TRIES 2
 #define RETRY_MS         1000
@@ -90,6 +87,7 @@ struct clone {
     bool is_reinit;
     bool is_remote;
     bool has_run_method;
+    uint32_t source_major;
     uint64_t source_lacks; /* As pg_facts.lacked_tablespaces. */
     bool has_to_restore;   /* It may have moved files, and has not succeeded. */
     enum restoring restoring;
@@ -669,8 +667,7 @@ static void on_basebackup_line(struct local *local, const char *line)
     step_tell(local, line);
 }
 
-/* If the version is not known, pg_basebackup may still work, or it says what is wrong. */
-static void run_basebackup(struct local *local, const struct run_result *version)
+static void run_basebackup(struct local *local)
 {
     const struct conf_user *user = &local->pg.replication;
     const struct pg_upstream *upstream = &local->action.upstream;
@@ -683,7 +680,7 @@ static void run_basebackup(struct local *local, const struct run_result *version
     text_add(&text, " connect_timeout=10");
     local_spec(local, &spec, 0);
     local_spec_login(local, &spec, user);
-    local_spec_unlimited(&spec, run_succeeded(version) ? programs_major(version->output) : 0);
+    local_spec_unlimited(&spec, local->clone->source_major);
     local_program(local, local->pg.bin_name.pg_basebackup, "pg_basebackup", &spec);
     add_places(local, &spec);
     run_spec_arg(&spec, "--dbname=%s", conninfo);
@@ -694,17 +691,6 @@ static void run_basebackup(struct local *local, const struct run_result *version
     action_leave_sync(&spec);
     action_add_options(local->pg.basebackup, is_forbidden, ACTION_OPTIONS_PROGRAM, &spec);
     step_run_line(local, &spec, on_basebackup_line, after_method);
-}
-
-/* The source has the major version of this node's programs, or its copy would be of no use. */
-static void begin_basebackup(struct local *local)
-{
-    struct run_spec spec;
-
-    local_spec(local, &spec, VERSION_MS);
-    local_program(local, local->pg.bin_name.postgres, "postgres", &spec);
-    run_spec_arg(&spec, "--version");
-    step_run(local, &spec, run_basebackup);
 }
 
 static bool is_own_key(const char *key)
@@ -769,7 +755,7 @@ static void next_method(struct local *local)
     if (method == NULL) {
         local_fail(local, "there is no method to create a replica");
     } else if (text_equal(method, "basebackup")) {
-        begin_basebackup(local);
+        run_basebackup(local);
     } else if (method_says(&local->pg, method, "keep_data")) {
         run_custom(local);
     } else {
@@ -1247,6 +1233,16 @@ static void ask_identity(struct local *local)
     step_sql(local, local->work, "IDENTIFY_SYSTEM", LOCAL_QUERY_MS, on_identity);
 }
 
+static void on_connected(struct local *local)
+{
+    local->clone->source_major = sql_server_major(local->work);
+    if (local->action.system_identifier != 0) {
+        ask_identity(local);
+    } else {
+        try_tablespaces(local);
+    }
+}
+
 /* Before anything is emptied: the source is there, and of this cluster. */
 static void begin(struct local *local)
 {
@@ -1270,9 +1266,7 @@ static void begin(struct local *local)
         wipe_again(local);
         return;
     }
-    step_connect_there(
-        local, &local->pg.replication,
-        local->action.system_identifier != 0 ? ask_identity : try_tablespaces);
+    step_connect_there(local, &local->pg.replication, on_connected);
 }
 
 static void save_slots(struct local *local)

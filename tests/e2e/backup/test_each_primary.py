@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from host import own_by_postgres
+from host import POSTGRES_PROGRAMS, own_by_postgres
 from lab import Lab
 from repository import Repository, archive_a_segment, own_major, skip_unless_it_knows_postgresql
 from switchover import switch_over
@@ -87,12 +87,11 @@ def test_a_repository_with_backups_of_the_cluster_gets_its_mark(lab):
     lab.wait_for((marks / "demo").is_dir, "the mark")
 
 
-def test_no_limit_for_clients_ends_a_backup_or_a_clone(lab):
+def test_no_limit_for_clients_ends_a_backup(lab):
     """transaction_timeout is left out, because one of 1 ms ends the login itself."""
     limits = ["statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout",
               *["idle_session_timeout"] * (own_major() >= 14)]
-    primary, replica = lab.primary(), lab.nodes[lab.replicas()[0]]
-    known, before = len(replica.log.read_text()), lab.repository.labels()
+    primary, before = lab.primary(), lab.repository.labels()
     lab.patch_config({"postgresql": {"parameters": dict.fromkeys(limits, "1ms")}})
     try:
         lab.wait_for(lambda: lab.try_sql(primary, "SHOW lock_timeout") != [("0",)], "the limits")
@@ -100,14 +99,26 @@ def test_no_limit_for_clients_ends_a_backup_or_a_clone(lab):
         on_primary(lab, "pgbackrest", "check")
         lab.patch_config({"auto_backup": {"every": 10}})
         lab.wait_for(lambda: len(set(lab.repository.labels()) - set(before)) > 1, "the daemon's")
-        lab.patch_config({"auto_backup": {"every": None}})
-        lab.ctl("reinit", "demo", replica.name, "--force", on=primary)
-        lab.wait_for(lambda: 'action="clone" done' in replica.log.read_text()[known:], "the clone")
     finally:
         lab.patch_config({"auto_backup": {"every": None},
                           "postgresql": {"parameters": dict.fromkeys(limits)}})
     lab.wait_for(lambda: all(lab.try_sql(name, "SHOW lock_timeout") == [("0",)]
                              for name in lab.nodes), "the end of the limits")
+
+
+@pytest.mark.skipif(own_major() < 14, reason="idle_session_timeout is new in 14")
+def test_pg_basebackup_has_no_limit_for_clients(lab):
+    node = lab.nodes[lab.replicas()[0]]
+    wrapper, noted = node.dir / "basebackup", node.home / "options"
+    wrapper.write_text(f'#!/bin/sh\necho "$PGOPTIONS" >{noted}\n'
+                       f'exec {POSTGRES_PROGRAMS}/pg_basebackup "$@"\n')
+    wrapper.chmod(0o755)
+    known = len(node.log.read_text())
+    node.change_settings({"postgresql": {"bin_name": {"pg_basebackup": str(wrapper)}}})
+    lab.ctl("reload", "demo", node.name, "--force")
+    lab.wait_for(lambda: 'action="reload" done' in node.log.read_text()[known:], "the reload")
+    lab.ctl("reinit", "demo", node.name, "--force", "--wait")
+    assert "-c idle_session_timeout=0" in noted.read_text()
 
 
 def test_a_switchover_to_a_node_without_the_second_repository_is_refused(lab):
