@@ -90,10 +90,10 @@ bool upstream_find(const struct ha *ha, struct pg_upstream *upstream)
  * good as one of the primary. */
 static bool may_be_copied(const struct ha *ha, uint64_t node)
 {
-    const struct ha_status *status = ha_fresh_status(ha, node);
-
-    return cascade_is_source(ha, node) && status->clonefrom && !status->replay_hangs &&
-           status->clients.wrong_rows < HA_ROWS_SUSPECT && status->why_unfit[0] == '\0';
+    return cascade_is_source(ha, node) && ha_fresh_status(ha, node)->clonefrom &&
+           !ha_fresh_status(ha, node)->replay_hangs &&
+           ha_fresh_status(ha, node)->clients.wrong_rows < HA_ROWS_SUSPECT &&
+           ha_fresh_status(ha, node)->why_unfit[0] == '\0';
 }
 
 static bool is_in_own_site(const struct ha *ha, uint64_t node)
