@@ -404,8 +404,8 @@ static void some_message(struct ha_message *message)
  * found, either it has changed or a field is lost.
  */
 #define COMMAND_PADDING 34
-#define CLUSTER_PADDING 1022
-#define MESSAGE_PADDING 205
+#define CLUSTER_PADDING 956
+#define MESSAGE_PADDING 202
 
 static size_t count_lost(const void *in, const void *out, size_t size)
 {
