@@ -444,17 +444,20 @@ static void hint(
 /* Only a node that runs can tell whether it is delayed. */
 static void advise_readers(const struct route *route)
 {
-    (void)fputs(
-        "Note: for reads, prefer HAProxy's port " HAPROXY_REPLICAS_PORT
-        ". With this string the driver ignores the health checks, so it can connect to a stale or "
-        "damaged replica.\n",
-        stderr);
+    if (prompt_is_terminal()) {
+        (void)fputs(
+            "Note: for reads, prefer HAProxy's port " HAPROXY_REPLICAS_PORT
+            ". With this string the driver ignores the health checks, so it can connect to a stale "
+            "or "
+            "damaged replica.\n",
+            stderr);
+    }
     for (const struct node *at = route->members; at != NULL; at = at->next) {
         if (member_takes_no_reads(at) && !member_is_witness(at)) {
             (void)fprintf(
                 stderr, "Note: \"%s\" is omitted, because it is delayed or tagged noloadbalance.\n",
                 member_field(at, "name"));
-        } else if (leads_to(route, at) && !member_is_well(at)) {
+        } else if (leads_to(route, at) && !member_is_well(at) && prompt_is_terminal()) {
             (void)fprintf(
                 stderr,
                 "Warning: \"%s\" is included, but is not serving now. If it is delayed or tagged "

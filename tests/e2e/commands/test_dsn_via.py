@@ -122,7 +122,8 @@ def test_no_reader_is_sent_to_a_member_that_takes_no_reads(cluster, mark):
     second.update(mark)
     for role in ("replica", "any"):
         found, said = hosts(cluster, "--all", "--role", role)
-        assert found == ["1", "3"] and HAPROXY in said and '"n2" is omitted' in said
+        assert found == ["1", "3"] and '"n2" is omitted' in said
+        assert HAPROXY in screen(cluster, "dsn", "--all", "--role", role)
     assert hosts(cluster, "--role", "replica")[0] == ["3"]
     assert hosts(cluster, "--member", "n2")[0] == ["2"]
     assert hosts(cluster, "--all") == (["1", "2", "3"], "")
@@ -138,5 +139,5 @@ def test_the_string_for_an_application_keeps_a_replica_that_is_unfit_only_now(cl
     cluster.view["members"][1]["replay_hangs"] = True
     assert hosts(cluster, "--role", "replica")[0] == ["3"]
     cluster.view["members"][2]["state"] = "unknown"
-    found, said = hosts(cluster, "--all", "--role", "replica")
-    assert found == ["1", "2", "3"] and 'Warning: "n3"' in said
+    assert hosts(cluster, "--all", "--role", "replica")[0] == ["1", "2", "3"]
+    assert 'Warning: "n3"' in screen(cluster, "dsn", "--all", "--role", "replica")
