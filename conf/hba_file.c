@@ -43,6 +43,16 @@ bool hba_file_is_set_aside(const char *line)
     return text_starts_with(line, HBA_SET_ASIDE_MARK);
 }
 
+bool hba_file_is_ban(const char *line)
+{
+    return text_ends_with(line, HBA_BAN_MARK);
+}
+
+bool hba_file_has_original(const char *text)
+{
+    return strstr(text, HBA_ORIGINAL_MARK) != NULL;
+}
+
 const char *hba_file_after_let_in(const char *text)
 {
     return text_starts_with(text, HBA_LET_IN_MARK) ? next_line(&text[strlen(HBA_LET_IN_MARK)])

@@ -43,6 +43,12 @@ const char *hba_file_find_let_in(const char *text);
 bool hba_file_admits_members(const char *text);
 bool hba_file_is_set_aside(const char *line);
 
+/* True if the line, which has no line break, ends with HBA_BAN_MARK. */
+bool hba_file_is_ban(const char *line);
+
+/* True if any line of the text has HBA_ORIGINAL_MARK. */
+bool hba_file_has_original(const char *text);
+
 /* What follows HBA_LET_IN_MARK and its line, if the text begins with them; else the whole text. It
  * serves pg_ident.conf too. */
 const char *hba_file_after_let_in(const char *text);

@@ -394,8 +394,7 @@ static void renew(
     }
     ban->is_marked = true;
     text_add_bytes(out, ban->text, (size_t)(comment_of(ban) - ban->text));
-    if (measure_origin(ban) == 0 ||
-        (survey->recorded.count == 0 && !text_ends_with(line->text, HBA_BAN_MARK))) {
+    if (measure_origin(ban) == 0 || (survey->recorded.count == 0 && !hba_file_is_ban(line->text))) {
         text_addf(out, ADDED_ON "%s", survey->edit->node);
     } else {
         text_add_bytes(out, comment_of(ban), measure_origin(ban));
@@ -468,7 +467,7 @@ static void add_new(struct survey *survey, const struct item *line, struct text 
 static bool is_users(const struct survey *survey, const struct item *line)
 {
     return !has(&survey->written, line->id) &&
-           (!has(&survey->recorded, line->id) || text_ends_with(line->text, HBA_BAN_MARK));
+           (!has(&survey->recorded, line->id) || hba_file_is_ban(line->text));
 }
 
 static void visit(struct survey *survey, size_t at, struct text *out)

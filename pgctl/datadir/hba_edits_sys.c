@@ -210,8 +210,7 @@ static void add_merged(const struct hba_merge *merge, struct hba_edit *edit, str
         text_add(out, hba_file_find_sum(merge->next));
         out->overflow |= text_overflowed(&lines) || text_overflowed(&first);
     }
-    edit->is_kept = !is_changed && first.length == 0 &&
-                    strstr(out->data, HBA_ORIGINAL_MARK) == NULL &&
+    edit->is_kept = !is_changed && first.length == 0 && !hba_file_has_original(out->data) &&
                     hba_file_judge(merge->edited) == HBA_FILE_NO_SUM;
     free(lines.data);
     free(first.data);

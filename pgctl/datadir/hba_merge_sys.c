@@ -602,7 +602,7 @@ static void apply_settings(struct merging *merging, const struct hba_merge *merg
         const bool is_moved = in_base < base_at;
         size_t in_file;
 
-        if (text_ends_with(line->text, HBA_BAN_MARK)) {
+        if (hba_file_is_ban(line->text)) {
             at = place_ban(merging, merge, line, is_moved, at);
             continue;
         }

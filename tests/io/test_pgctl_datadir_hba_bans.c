@@ -77,7 +77,8 @@ static const char *edited(const char *lines)
 {
     static char file[TEXT_SIZE];
 
-    (void)snprintf(file, sizeof file, SETTINGS_HBA_BANNER "%s%s", lines, hba_file_find_sum(written));
+    (void)snprintf(
+        file, sizeof file, SETTINGS_HBA_BANNER "%s%s", lines, hba_file_find_sum(written));
     return file;
 }
 
