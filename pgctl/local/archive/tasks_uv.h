@@ -50,7 +50,6 @@ archive_run archive_run_ask;
 archive_run archive_run_switch;
 archive_run archive_run_pause; /* PAUSE_ARCHIVER and RESUME_ARCHIVER */
 archive_run archive_run_keep;
-/* Gives archive_command the form with the lock, or the plain one. */
 /* Writes archive_command again if this changes it. */
 void archive_take_repositories(struct local *local, struct backup_repositories known);
 
