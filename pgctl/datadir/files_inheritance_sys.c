@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/file_sys.h"
 #include "pgctl/datadir/files_impl_sys.h"
+#include "pgctl/datadir/files_shared_sys.h"
 #include "pgctl/format/inheritance.h"
 
 #define AUTO_CONF   "postgresql.auto.conf"
@@ -32,14 +33,16 @@ enum status files_read_auto_conf(const struct files *files, char **text, struct 
 }
 
 static enum status write_auto_conf(
-    const struct files *files, const struct text *text, struct err *err)
+    const struct files *files, const char *old, const char *text, struct err *err)
 {
     char path[FILES_PATH_SIZE];
     enum status status = files_path(path, files->data_dir, AUTO_CONF, err);
 
     if (status == STATUS_OK) {
         files_act_begin(files);
-        status = file_replace(path, text->data, text->length, files_mode_at(path), err);
+        status = files_shared_replace(
+            path, files_shared_sum(file_is_missing(path) ? NULL : old), text, files_mode_at(path),
+            err);
         files_act_end(files);
     }
     return status;
@@ -66,7 +69,7 @@ enum status files_inherit(
     *changed = inheritance_apply(old, record, skipped, &out);
     ASSERT(!text_overflowed(&out));
     if (!text_equal(old, made)) {
-        status = write_auto_conf(files, &out, err);
+        status = write_auto_conf(files, old, made, err);
     }
     free(made);
     free(old);

@@ -10,7 +10,8 @@
 MUST_CHECK enum status files_read_auto_conf(
     const struct files *files, char **text, struct err *err);
 
-/* Does inheritance_apply() to the file, and writes it only if that changes it. */
+/* Does inheritance_apply() to the file, and writes it only if that changes it. The status is
+ * REFUSED if ALTER SYSTEM has written it meanwhile. */
 MUST_CHECK enum status files_inherit(
     const struct files *files, const char *record, uint32_t skipped, uint32_t *changed,
     struct err *err);
