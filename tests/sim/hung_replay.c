@@ -29,7 +29,8 @@ static void hang(const struct sim_node *primary, uint64_t until_ms)
     }
 }
 
-/* Each replica has WAL that it does not replay, and nothing else is under way. */
+/* Each replica has WAL that it does not replay, and nothing else is under way. A primary whose
+ * store is damaged would not return as a member. */
 static bool is_set_up(const struct sim_node *primary)
 {
     const struct world *world = primary->world;
@@ -37,8 +38,8 @@ static bool is_set_up(const struct sim_node *primary)
     for (uint32_t i = 0; i < world->node_count; i++) {
         const struct sim_node *node = &world->nodes[i];
 
-        if (!sim_is_awake(node) || node->ended || node->ha->action.kind != PG_ACTION_NONE ||
-            node->ha->grant.failed_in_a_row > 0 ||
+        if (!sim_is_awake(node) || node->ended || node->damaged ||
+            node->ha->action.kind != PG_ACTION_NONE || node->ha->grant.failed_in_a_row > 0 ||
             node->ha->cluster.request.kind != CLUSTER_REQUEST_NONE ||
             node->ha->cluster.epoch != primary->ha->cluster.epoch ||
             (is_replica(node, primary) &&
