@@ -47,7 +47,7 @@ static bool parse_v6(const char *line, struct import_route *route)
         const size_t left = bits > 8 * i ? bits - 8 * i : 0;
 
         route->address.bytes[i] = (uint8_t)strtoul(digits, NULL, 16);
-        route->mask.bytes[i] = left >= 8 ? 0xff : (uint8_t)(0xff00U >> left);
+        route->mask.bytes[i] = (uint8_t)(left >= 8 ? 0xffU : 0xff00U >> left);
     }
     return route->address.bytes[0] != 0xff && !ip_is_link_local(&route->address);
 }
