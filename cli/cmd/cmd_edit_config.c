@@ -165,7 +165,9 @@ static int make_wanted(struct ctl *ctl, const struct change *change, struct node
     if (status != CTL_OK) {
         return status;
     }
-    hba_keep_bans(&ctl->tree, *config, stored);
+    if (*config != stored) {
+        hba_keep_bans(&ctl->tree, *config, stored);
+    }
     return apply_settings(ctl, change, *config);
 }
 

@@ -76,7 +76,8 @@ static bool is_complete(const struct node *events, const struct node *rows)
             (void)ctl_error(
                 "the list may be incomplete, because \"%s\" has not reported what was lost in the "
                 "change to epoch %s. That node reports this when it is rewound, or rebuilt by "
-                "`reinit`, which saves those transactions first. Commits that were removed by "
+                "`reinit`. Both save only the WAL, so if you need the rows, first copy its data "
+                "directory. Commits that were removed by "
                 "reverting to a snapshot are never listed. If that node's data is gone, run "
                 "`" CTL_NAME " lost --acknowledge`",
                 member_field(loss, "node"), member_field(loss, "epoch"));

@@ -222,7 +222,8 @@ static void explain_diverged(struct ha *ha)
         what = LESS_WAL;
         reason = "its tables may have changes from the lost WAL";
     } else if (reason == NULL && rejoin_is_of_other_era(&ha->cluster, &ha->facts.record)) {
-        reason = "it may have commits that a `failover` or `recover` without a quorum discarded";
+        reason = "it may have commits that a `failover` or `recover` without a quorum discarded, "
+                 "so copy its data directory first";
     } else if (reason == NULL) {
         reason = has_rewind_failed(ha)       ? ha->done.why_no_rewind
                  : ha->dynamic.use_pg_rewind ? "pg_rewind could not find where it diverged"

@@ -33,6 +33,7 @@ ELSEWHERE = {
     r"rm -f standby.signal|.*/pg_ctl start -D \. ": "test_from_server.py",
     r"sudo pgbatonctl edit-config .*cluster_a": "they need two clusters; see test_site_slots.py",
     r"sudo pgbatonctl state load": "test_cli.py",
+    r"rm -f COPY": "test_lone_commits.py",
     r"touch COPY|postgres -D COPY| +-c recovery_target": "test_why.py",
     r"sudo pgbatonctl tls (?!authority)": "test_tls.py",
     r"sudo pgbatonctl (secrets|settings \w+ (vip|tls))": "test_chores_year.py",

@@ -67,7 +67,7 @@ def test_force_makes_no_second_primary_and_a_wrong_operator_keeps_the_data_of_th
     known = len(lab.nodes[old].log.read_text())
     assert "if you replaced members" in go_on(lab, *failover, "--without-quorum", on=first).stdout
     lab.net.heal()
-    wait_for_words(lab, first, "list", f"{old}: .*reinit.*without a quorum discarded")
+    wait_for_words(lab, first, "list", f"{old}: .*reinit.*without a quorum discarded.* copy ")
     assert lab.wait_for_primary() == first
     assert not re.search("action: (clone|rewind)", lab.nodes[old].log.read_text()[known:])
     assert lab.rest(old, "/lost")[1] == []

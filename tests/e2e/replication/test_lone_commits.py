@@ -44,18 +44,18 @@ def count_rows_in_a_copy(lab, name):
     assert lab.start_by_hand(name, "cp", "-aL", node.data, copy).wait() == 0
     (copy / "standby.signal").unlink(missing_ok=True)
     server = lab.start_by_hand(name, POSTGRES_PROGRAMS / "postgres", "-D", copy, "-p", "5599",
-                               "-c", "archive_mode=off", "-c", "synchronous_standby_names=")
+                               "-k", copy, "-c", "archive_mode=off",
+                               "-c", "synchronous_standby_names=")
     answer = node.home / "answer"
 
     def ask():
         assert server.poll() is None, (node.dir / "by_hand.log").read_text()
-        port, sockets = ((copy / "postmaster.pid").read_text().splitlines() + [""] * 5)[3:5]
-        return port == "5599" and sockets and lab.start_by_hand(
-            name, POSTGRES_PROGRAMS / "psql", "-XAtw", "-h", sockets, "-p", port, "-o", answer,
+        return lab.start_by_hand(
+            name, POSTGRES_PROGRAMS / "psql", "-XAtw", "-h", copy, "-p", "5599", "-o", answer,
             "-c", "SELECT count(*) FROM lone").wait() == 0
 
     try:
-        lab.wait_for(lambda: (copy / "postmaster.pid").exists() and ask(), "an answer of the copy")
+        lab.wait_for(ask, "an answer of the copy")
     finally:
         server.terminate()
         server.wait()

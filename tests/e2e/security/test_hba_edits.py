@@ -125,6 +125,7 @@ def test_a_reject_on_the_primary_spreads_and_so_does_its_removal(lab):
     config = settings(lab)
     older = {key: value for key, value in config.items() if key != "manual_rejects"}
     assert lab.rest(old, "/config", "PUT", older)[0] == 200
+    older["manual_rejects"] = config["manual_rejects"][:-1]
     (lab.dir / "older.json").write_text(json.dumps(older))
     lab.ctl("edit-config", "--force", "--replace", str(lab.dir / "older.json"))
     for words in (["192.0.2.0/24"], ["--reject", "--remove"]):
