@@ -2,7 +2,9 @@
 
 #include <string.h>
 
-#define BLANKS " \t\r"
+/* Up to this version a carriage return separates words, even within a line. It also does so for an
+ * unknown version, because the stored IDs of rules depend on that. */
+#define MAJOR_SPLITS_AT_RETURN 18
 
 /* --- Bytes --- */
 
@@ -46,9 +48,21 @@ static char peek(struct hba_span *rest)
     return rest->text[0];
 }
 
+static bool begins_with_blank(struct hba_span rest)
+{
+    return rest.text[0] == ' ' || rest.text[0] == '\t' ||
+           (rest.text[0] == '\r' &&
+            (rest.major <= MAJOR_SPLITS_AT_RETURN || rest.major == HBA_MAJOR_UNKNOWN));
+}
+
+static bool begins_with_separator(struct hba_span rest)
+{
+    return begins_with_blank(rest) || rest.text[0] == ',';
+}
+
 static void skip_separators(struct hba_span *rest)
 {
-    while (peek(rest) != '\0' && strchr(BLANKS ",", rest->text[0]) != NULL) {
+    while (peek(rest) != '\0' && begins_with_separator(*rest)) {
         advance(rest, 1);
     }
 }
@@ -112,7 +126,7 @@ struct hba_span hba_without_comment(struct hba_span line)
 
     for (; peek(&rest) != '\0' && (is_in_quotes || rest.text[0] != '#'); advance(&rest, 1)) {
         is_in_quotes = is_in_quotes != (rest.text[0] == '"');
-        if (is_in_quotes || strchr(BLANKS, rest.text[0]) == NULL) {
+        if (is_in_quotes || !begins_with_blank(rest)) {
             end = &rest.text[1];
         }
     }
@@ -128,7 +142,8 @@ struct hba_span hba_take_word(struct hba_span *rest)
 
     skip_separators(rest);
     word = up_to(*rest, rest->text);
-    while (peek(rest) != '\0' && (is_in_quotes || strchr(BLANKS ",#", rest->text[0]) == NULL)) {
+    while (peek(rest) != '\0' &&
+           (is_in_quotes || (!begins_with_separator(*rest) && rest->text[0] != '#'))) {
         is_in_quotes = is_in_quotes != (rest->text[0] == '"');
         advance(rest, 1);
         word = up_to(word, rest->text);

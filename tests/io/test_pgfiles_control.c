@@ -32,8 +32,9 @@
 #define LINE_SIZE    1024
 
 #define CONTROL_ROW                                                                              \
-    "SELECT concat_ws(' ', system_identifier, catalog_version_no, checkpoint_lsn, redo_lsn,"     \
-    " timeline_id, min_recovery_end_lsn, min_recovery_end_timeline, backup_start_lsn,"           \
+    "SELECT concat_ws(' ', system_identifier, catalog_version_no, checkpoint_lsn - '0/0',"       \
+    " redo_lsn - '0/0', timeline_id, min_recovery_end_lsn - '0/0', min_recovery_end_timeline,"   \
+    " backup_start_lsn - '0/0',"                                                                 \
     " bytes_per_wal_segment, wal_block_size, data_page_checksum_version,"                        \
     " (current_setting('wal_level') = 'logical')::int,"                                          \
     " current_setting('wal_log_hints')::bool::int,"                                              \
@@ -186,12 +187,10 @@ static void judge_stopped_control(struct postgres *postgres, enum control_state 
     assert_true(read_control(postgres, state, &control));
 }
 
+/* As a number, because version 19 pads the text of an LSN with zeros. */
 static void add_lsn(struct text *text, uint64_t lsn)
 {
-    char word[PG_LSN_TEXT_SIZE];
-
-    pg_lsn_print(lsn, word);
-    text_addf(text, " %s", word);
+    text_addf(text, " %" PRIu64, lsn);
 }
 
 /* In the order of CONTROL_ROW. */
