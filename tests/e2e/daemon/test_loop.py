@@ -23,7 +23,7 @@ HARMLESS = set("""
     priority_set_urgent
     proc_find_open_wal proc_first_child proc_has_children proc_hash_work proc_is_asleep
     proc_is_stopped proc_listens proc_memory_bytes proc_read_link proc_read_session
-    proc_lacks_handler proc_waits_for_disk proc_waits_for_event tickle_stamp
+    proc_lacks_handler proc_read_effort proc_waits_for_disk proc_waits_for_event tickle_stamp
 """.split())
 
 NO_LEASE = "it happens when the daemon starts, ends or joins, and then it has no lease"
@@ -50,6 +50,9 @@ EXCEPTIONS = {
     ("guard_client_uv.c", "socket_path_open"): "there is no guard whose deadline could be renewed",
     ("guard_client_uv.c", "uv_spawn"): "there is no guard whose deadline could be renewed",
     ("initdb_uv.c", "file_name_beside"): NOT_SERVING,
+    ("kept_config_uv.c", "file_read_alloc"): NO_LEASE,
+    ("kept_config_uv.c", "file_replace"): NO_LEASE,
+    ("kept_config_uv.c", "files_read_last_members"): NO_LEASE,
     ("local_uv.c", "file_name_beside"): NO_LEASE,
     ("local_uv.c", "files_are_covered"): ONE_NAME,
     ("local_uv.c", "files_find_config"): NO_LEASE,
@@ -65,7 +68,6 @@ EXCEPTIONS = {
     ("scheduled_restart_uv.c", "file_read"): NO_LEASE,
     ("server_uv.c", "programs_miss"): ONE_NAME,
     ("settings_uv.c", "file_is_writable"): ONE_NAME,
-    ("settings_uv.c", "file_read_alloc"): NO_LEASE,
     ("start_uv.c", "stat"): ONE_NAME,
     ("start_uv.c", "file_exists"): NO_LEASE,
     ("stop_uv.c", "proc_each_newest"): "the lease is lost, and the kill is most urgent",
