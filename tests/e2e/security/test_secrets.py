@@ -143,7 +143,8 @@ def assert_masks_are_safe(lab):
             *planted.AS_A_STRANGER, "pgbatonctl", "-d", "127.0.0.1", *words)
 
     masked = lab.rest(primary, "/config")[1]
-    assert re.fullmatch(r"\*{5}\([0-9a-f]{8}\)", masked["postgresql"]["parameters"]["app.jwt_secret"])
+    assert re.fullmatch(
+        r"\*{5}\([0-9a-f]{8}\)", masked["postgresql"]["parameters"]["app.jwt_secret"])
     masked["postgresql"]["pg_hba"].insert(0, "host all banned all reject")
     assert lab.node(primary).machine.run(
         "curl", "-fsS", "-o", "/dev/null", "-X", "PUT", "-d", json.dumps(masked),

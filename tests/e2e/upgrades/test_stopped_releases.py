@@ -88,7 +88,8 @@ def test_a_stopped_cluster_starts_whole_without_a_member(release, role):
         lab.patch_config({"postgresql": {"parameters": {"app.jwt_secret": "open"}}})
         lab.ctl("member", "remove", lost, "--force")
         lab.wait_for(lambda: lab.rest(primary, "/config", auth=False)[1]["postgresql"]
-                     ["parameters"]["app.jwt_secret"].startswith("*****("), "a feature of this release")
+                     ["parameters"]["app.jwt_secret"].startswith("*****("),
+                     "a feature of this release")
 
 
 @pytest.mark.long
