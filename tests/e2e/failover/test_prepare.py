@@ -136,6 +136,7 @@ def test_a_candidate_that_never_catches_up_is_refused(lab):
         assert_refused(lab, old, candidate, f'"{candidate}" has stopped replaying WAL')
 
 
+@pytest.mark.long
 def test_a_paused_candidate_with_much_to_replay_is_refused(lab):
     old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     lab.sql(candidate, "SELECT pg_wal_replay_pause()")
