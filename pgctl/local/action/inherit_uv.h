@@ -2,7 +2,7 @@
  * pgctl/local/action/inherit_uv.h - a promotion takes over the values of
  * pgctl/format/inheritance.h.
  *
- * Both steps go on with `next` whatever happens, because no parameter is worth a failed promotion.
+ * Both steps call `next` whatever happens, because no parameter is worth a failed promotion.
  * Without a record, each is one small query.
  */
 #ifndef PGBATON_PGCTL_LOCAL_ACTION_INHERIT_UV_H

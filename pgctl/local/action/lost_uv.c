@@ -2,7 +2,7 @@
  * Before a data directory is rewound or cloned: the transactions that only it has are reported, and
  * their WAL is copied.
  *
- * What fails is said in the log, and the action goes on. Only an action with `keeps_commits` needs
+ * A failure is logged, and the action continues. Only an action with `keeps_commits` needs
  * proof that this WAL has no commit. Without that proof the files stay until `reinit`.
  */
 #include "pgctl/local/action/lost_uv.h"

@@ -11,7 +11,7 @@
 void inheritance_watch(struct local *local);
 void inheritance_forget(struct local *local);
 
-/* A step of PREPARE_STOP, because a switchover may follow ALTER SYSTEM at once. It goes on with
+/* A step of PREPARE_STOP, because a switchover may follow ALTER SYSTEM at once. It calls
  * `next` after at most LOCAL_QUERY_MS, even if the record could not be written. */
 void inheritance_record_now(struct local *local, local_step *next);
 
