@@ -205,7 +205,7 @@ check_rest() {
         "$python" -m pytest -q -ra tests/jepsen/drill.py
     # These leave the least time to the simulator, so they come when it has done most of its work.
     pytest_step e2e 2400 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n $((2 * cores)) \
-        -m 'not long' --dist loadfile $(printf -- '--ignore=%s ' $restarts "$life") \
+        -m 'not rotates' --dist loadfile $(printf -- '--ignore=%s ' $restarts "$life") \
         -o 'python_files=test_*.py soak_chores.py' tests/e2e
     finish compute_the_rest
 

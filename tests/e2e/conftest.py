@@ -29,7 +29,7 @@ LONGEST = ("layouts", "restore", "faults", "standby_cluster", "failover_slots", 
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "long: `make e2e` runs it, and `make check-all` does not")
+    config.addinivalue_line("markers", "rotates: `make check-all` runs it in its turn")
     config.addinivalue_line("markers", "bare(why): CLUSTER=shipped skips it")
 
 

@@ -8,7 +8,7 @@ from lab import Lab
 from repository import archive_a_segment
 from switchover import switch_over
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 CALL = "is being archived"
 LATER = "is archived when the daemon starts again"

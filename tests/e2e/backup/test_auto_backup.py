@@ -204,7 +204,7 @@ def test_a_pause_makes_backups_overdue_and_afterwards_they_follow_the_schedule(l
     lab.patch_config({"auto_backup": {"every": None, "full_every": None}})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_backup_that_fails_is_named_and_tried_again(lab, repository):
     with kept(lab.nodes[lab.primary()].dir / "pgbackrest.conf") as file:
         file.write_text("[global:backup]\nprocess-max=many\n")
@@ -218,7 +218,7 @@ def test_a_backup_that_fails_is_named_and_tried_again(lab, repository):
     wait_for_no_warning(lab)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_repository_that_hangs_is_named_and_holds_up_no_failover(lab, repository):
     old = lab.nodes[lab.primary()]
     made, expired = (old.home / f"demo-{command}.log" for command in ("backup", "expire"))
@@ -243,7 +243,7 @@ def test_a_repository_that_hangs_is_named_and_holds_up_no_failover(lab, reposito
     wait_for_no_warning(lab)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_rewind_fetches_from_the_archive_the_wal_that_it_lacks(lab, repository):
     old = lab.nodes[lab.primary()]
     [(segment,)] = lab.sql(old.name, "CHECKPOINT; SELECT pg_walfile_name(pg_current_wal_lsn())")

@@ -8,7 +8,7 @@ from backup_upgrade_helpers import programs_of
 from lab import POSTGRES_PROGRAMS, BareLab
 from repository import Repository, archive_a_segment
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 def databases_of_the_backups(repository):

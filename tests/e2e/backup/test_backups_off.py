@@ -12,7 +12,7 @@ SWITCH = "SELECT pg_create_restore_point('test'), pg_walfile_name(pg_switch_wal(
 LEFT_BYTES = 40 << 20  # Less than the three segments that wait.
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_wal_waits_only_while_there_is_room_and_only_after_our_own_command():
     with Lab(["n1"], dcs=release.DCS, volumes={"postgres": 400}) as lab:
         def wait_for_list(text, is_there=True):

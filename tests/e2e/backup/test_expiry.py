@@ -7,7 +7,7 @@ import pytest
 from damage_helpers import fulls, lab_with_a_small_volume  # noqa: F401
 from windows import look, promise, wait_for_warning
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 def test_expiry_waits_for_the_listing_and_is_made_up_for_when_room_is_short(lab):

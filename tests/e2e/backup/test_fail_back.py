@@ -10,7 +10,7 @@ from life_helpers import new_life  # noqa: F401
 from shipped import BACKUP
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_backup_is_due_even_if_no_node_remembers_where_the_archive_ended(life):
     lab = life.lab
     life.earliest()
@@ -31,7 +31,7 @@ def test_a_backup_is_due_even_if_no_node_remembers_where_the_archive_ended(life)
     life.check_all_wal()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_removed_wal_of_the_other_site_holds_up_no_demotion_to_an_archive(life):
     lab = life.lab
     life.earliest()

@@ -12,7 +12,7 @@ from host import own_by_postgres
 from lab import PASSWORD, Lab, full
 from repository import archive_a_segment
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 DISK_MB = 600
 SEGMENTS = DISK_MB // 16

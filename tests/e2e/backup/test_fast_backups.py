@@ -26,13 +26,13 @@ def option(lab, command, name):
     return found and found[1]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_daemon_compresses_with_zstd(lab):
     assert option(lab, "backup", "compress-type") == "zst"
     assert option(lab, "backup", "compress-level") == "1"
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("own", ["", "[demo:restore]\nprocess-max=1\n"])
 def test_such_a_backup_is_restored_by_several_processes(lab, own):
     node = lab.nodes["n1"]
@@ -44,7 +44,7 @@ def test_such_a_backup_is_restored_by_several_processes(lab, own):
     assert (int(option(lab, "restore", "process-max") or 1) > 1) == (processors > 1 and not own)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("fast, own, expected", [
     (True, "", "zst"),
     (True, "compress-type=lz4\n", "lz4"),

@@ -18,7 +18,7 @@ from windows import (
     warnings,
 )
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 @pytest.fixture(name="whole_lab", scope="module")

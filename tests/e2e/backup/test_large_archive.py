@@ -59,7 +59,7 @@ def test_a_folder_that_is_gone_is_a_gap(machine):
     assert status == 1 and "a gap that starts" in said, said
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_listing_that_flows_has_no_limit(machine):
     (machine.root / SLOW).touch()
     process = machine.popen(*CHECK, "latest")

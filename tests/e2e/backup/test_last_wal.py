@@ -34,7 +34,7 @@ def test_the_daemon_archives_what_the_shutdown_has_left(lab):
     assert lab.repository.has(segment)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_second_signal_ends_the_wait_and_the_next_start_archives_the_rest(lab):
     node, segment = lab.nodes["n1"], stop_until_the_daemon_archives(lab)
     lab.signal_daemon("n1", signal.SIGTERM)

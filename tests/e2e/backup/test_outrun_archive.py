@@ -8,7 +8,7 @@ import pytest
 from lab import Lab
 from restore_exact_helpers import await_backup
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 VOLUME_MIB = 3000  # The room is short below a tenth of it.
 FREE_MIB = 480

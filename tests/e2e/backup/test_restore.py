@@ -227,7 +227,7 @@ def test_a_restore_stops_each_consumer_and_an_undo_frees_those_that_have_waited(
     lab.sql(name, "SELECT pg_drop_replication_slot('waiting'), pg_drop_replication_slot('moving')")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_data_of_before_return_if_the_restored_ones_do_not_start(lab):
     name = lab.primary()
     moment, before = write(lab, 11), kept(lab.nodes[name])
@@ -243,7 +243,7 @@ def test_the_data_of_before_return_if_the_restored_ones_do_not_start(lab):
     assert "pause" not in lab.rest(name, "/config")[1]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_an_undo_after_a_failover_gives_all_rows_and_each_time_stays_reachable(lab):
     name = lab.primary()
     node = lab.nodes[name]

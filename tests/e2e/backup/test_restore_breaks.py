@@ -13,7 +13,7 @@ from restore_helpers import (
     ask_copy, await_archive, await_backup, await_story, begin, codes, kept, make_dir, pgbackrest,
     prepare, refused, remove_copy, restore, story, write)
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 STANZA = ("--stanza", "demo")
 

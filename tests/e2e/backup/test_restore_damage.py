@@ -10,7 +10,7 @@ from repository import archive_a_segment
 from restore_exact_helpers import await_backup, copy_of, damaged, named_commit, refusal, start_story
 from restore_helpers import await_archive, make_dir, refused, restore, story, write
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 @pytest.fixture(name="lab", scope="module")

@@ -11,7 +11,7 @@ from restore_exact_helpers import copy_of, damaged, now, start_story
 from restore_helpers import await_story, begin, restore, write
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_commits_during_the_pause_of_a_restore_can_be_restored():
     with Lab(names=("n1",), dcs={"ttl": 10}) as lab:
         start_story(lab)
@@ -31,7 +31,7 @@ def test_commits_during_the_pause_of_a_restore_can_be_restored():
             assert copy_of(lab, now(lab))[1] == []
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_late_yes_leaves_another_restore_alone():
     with Lab(names=("n1",), dcs={"ttl": 10}) as lab:
         start_story(lab)
@@ -53,7 +53,7 @@ def test_a_late_yes_leaves_another_restore_alone():
         restore(lab, "n1", *words, "--force")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_replica_that_hears_late_of_the_restored_primary_is_copied_too():
     with Lab(dcs={"ttl": 30}) as lab:
         start_story(lab)

@@ -30,7 +30,7 @@ def expect(lab: Lab, counts: list[int]) -> None:
     assert "losses" not in lab.rest(lab.primary(), "/cluster")[1]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_restore_is_called_one_and_only_its_rows_are_lost(lab: Lab) -> None:
     primary, away = lab.primary(), lab.replicas()[0]
     times = [write(lab, row) for row in range(110)]

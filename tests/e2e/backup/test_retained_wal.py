@@ -76,7 +76,7 @@ def test_a_power_cut_of_the_primary_leaves_no_gap(lab):
                    for node in lab.nodes.values())
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_replica_drops_it_in_time_and_the_gap_is_no_damage_after_a_change(lab):
     lab.patch_config({"auto_backup": {"allow_gap": True}})
     old, backups = lab.primary(), lab.repository.labels()

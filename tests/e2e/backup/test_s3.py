@@ -96,7 +96,7 @@ def test_a_restore_across_a_failover_has_the_rows_of_its_moment(lab):
     assert "to the end of the archive" in said and "After a gap" not in said
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_dba_uses_pgbackrest_directly_even_while_the_cluster_is_down(lab):
     name = lab.wait_for_primary()
     machine = lab.node(name).machine

@@ -6,7 +6,7 @@ from lab import Lab
 from repository import archive_a_segment
 from switchover import switch_over
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 DISK_MB = 400
 DCS = {"ttl": 30, "postgresql": {"parameters": {

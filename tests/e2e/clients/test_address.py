@@ -107,7 +107,7 @@ def test_it_stays_while_a_daemon_is_restarted(lab, probe):
     assert not [line for line in changes if line.startswith("Deleted") and VIP in line]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_daemon_that_hangs_does_not_keep_it(lab, probe):
     old = lab.primary()
     lab.signal_daemon(old, signal.SIGSTOP)

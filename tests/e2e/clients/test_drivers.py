@@ -15,7 +15,7 @@ import pooler
 from lab import PASSWORD, PATIENCE, POSTGRES_PROGRAMS, USER, Lab
 from switchover import switch_over
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 QUERY = "SELECT 'encrypted' FROM pg_stat_ssl WHERE ssl AND pid = pg_backend_pid()"
 NODE = """const client = new (require("pg").Client)(process.argv[1]);

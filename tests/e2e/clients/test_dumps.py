@@ -93,7 +93,7 @@ def test_a_new_cluster_has_the_catalogue_of_postgresql(server_port):
         assert not re.search("WARNING.*message", lab.node("n1").log.read_text())
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("release", RELEASES, ids=str)
 def test_the_manual_undoes_what_a_release_did_to_the_catalogue(release, server_port):
     with release.lab(names=("n1",)) as lab:

@@ -138,7 +138,7 @@ def lost_reports(node):
             for path in node.home.glob("data.lost/*/report")]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_strict_mode_without_a_replica_has_patronis_name_even_after_a_release():
     def wait_for_names(names):
         query = "SHOW synchronous_standby_names"

@@ -273,7 +273,7 @@ def test_the_wait_counts_from_the_loss_of_the_primary_and_then_logins_fail_at_on
     assert answer(login) == "n3"
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_wait_ends_if_no_node_was_ever_the_primary_as_in_a_standby_cluster(site):
     site.states["n1"] = "replica"
     site.start()
@@ -384,7 +384,7 @@ def test_logins_wait_wherever_the_port_is_bound(site, address):
     assert answer(login) == "n2"
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_login_that_waits_during_a_reload_gets_an_end_and_later_ones_their_primary(site):
     old = site.start()
     session = site.log_in()

@@ -176,7 +176,7 @@ def pgbouncer_of_a_client(lab, server):
 
 @pytest.mark.parametrize("server", [
     pytest.param(f"host=127.0.0.1 port={WRITE_PORT}", id="HAProxy"),
-    pytest.param(f"host={shipped.VIP} port=5432", id="floating address", marks=pytest.mark.long)])
+    pytest.param(f"host={shipped.VIP} port=5432", id="VIP", marks=pytest.mark.rotates)])
 def test_on_patch_day_only_open_transactions_fail_at_the_pgbouncer_of_a_client(lab, server):
     """Each promotion takes 3 s. New transactions and logins come all through that time."""
 

@@ -37,7 +37,7 @@ def count_handshakes(lab: Lab, name: str) -> tuple[int, int]:
     return full, resumed
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_four_haproxies_resume_their_sessions_with_a_key_of_rsa_4096() -> None:
     """It also prints what their checks cost the primary's daemon."""
     with AlwaysBareLab(dcs={"ttl": 10}) as lab, contextlib.ExitStack() as proxies:

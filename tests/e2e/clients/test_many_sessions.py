@@ -16,7 +16,7 @@ import net
 from lab import BareLab, now
 from switchover import request_for, switch_over
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 SESSIONS = int(os.environ.get("SESSIONS", "1000"))
 DCS = {

@@ -9,7 +9,7 @@ import pytest
 import manual
 from lab import PASSWORD, READ_PORT, USER, dsn
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 PAGE = manual.page("read-replicas")
 WHERE = "SELECT host(inet_server_addr())"

@@ -7,7 +7,7 @@ from lab import Lab
 from stuck_pool_helpers import WHERE, ask, through
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_new_daemon_ends_no_client_of_that_entry():
     with Lab(names=("n1", "n2"), dcs={"ttl": 10}) as lab:
         pooler.lead_clients(lab)

@@ -66,7 +66,7 @@ def test_a_replica_with_a_damaged_page_takes_no_reads_and_takes_over_last(lab):
     assert lab.sql(damaged, "SELECT sum(checksum_failures) FROM pg_stat_database") == [(0,)]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_an_isolated_replica_gets_reads_only_as_the_last_survivor():
     with Lab() as lab:
         lab.start()

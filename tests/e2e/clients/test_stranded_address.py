@@ -11,7 +11,7 @@ from release import NEWEST
 from shipped import VIP
 
 DCS = {"ttl": 10}
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 def ip(lab: Lab, name: str, words: str) -> str:

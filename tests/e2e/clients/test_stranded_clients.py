@@ -39,7 +39,7 @@ def console(lab, name, command):
         timeout=PATIENCE)
 
 
-@pytest.mark.parametrize("size", [10, 6000, pytest.param(40000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("size", [10, 6000, pytest.param(40000, marks=pytest.mark.rotates)])
 def test_a_statement_that_waits_in_a_switchover_does_not_run(lab, size):
     """PgBouncer's buffer has 4096 bytes."""
     old = lab.primary()

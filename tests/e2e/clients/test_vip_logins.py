@@ -278,7 +278,7 @@ def test_the_rule_ends_with_a_daemon_that_is_killed(lab: Lab) -> None:
     finish(lab, begin_login(lab, PLAIN))
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_rule_ends_while_the_daemon_hangs(lab: Lab) -> None:
     """A plain socket stands for a server that outlives the daemon's rule."""
     with crashed_without_successor(lab) as old:
@@ -296,7 +296,7 @@ def test_the_rule_ends_while_the_daemon_hangs(lab: Lab) -> None:
     wait_until_no_rule_is_left(lab)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_if_no_primary_comes_the_login_gets_its_error(lab: Lab) -> None:
     with in_the_middle_of(lab, switch_over) as old:
         [login] = begin_waiting(lab, old, [PLAIN])
@@ -307,7 +307,7 @@ def test_if_no_primary_comes_the_login_gets_its_error(lab: Lab) -> None:
             lab.connect(dsn(VIP))
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_thousand_connections_wait_and_go_on(lab: Lab) -> None:
     def begin() -> socket.socket:
         with lab.net.inside("client"):
@@ -326,7 +326,7 @@ def test_a_thousand_connections_wait_and_go_on(lab: Lab) -> None:
     finish(lab, begin_login(lab, PLAIN))
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_with_the_key_off_nothing_is_held_and_check_names_it(lab: Lab) -> None:
     name = lab.wait_for_primary()
     set_key(lab, name, False, "off")
@@ -356,7 +356,7 @@ def all_queues_taken(lab: Lab, name: str) -> Iterator[None]:
         yield
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_if_the_kernel_refuses_the_switchover_goes_on_and_check_says_why(lab: Lab) -> None:
     name = lab.wait_for_primary()
     set_key(lab, name, False, "off")
@@ -369,7 +369,7 @@ def test_if_the_kernel_refuses_the_switchover_goes_on_and_check_says_why(lab: La
     set_key(lab, name, None, "on")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_if_the_firewall_stops_the_syn_the_client_repeats_it(lab: Lab) -> None:
     with in_the_middle_of(lab, switch_over) as old:
         run(lab, old, f"iptables -w -A OUTPUT -d {VIP} -j DROP")
@@ -380,7 +380,7 @@ def test_if_the_firewall_stops_the_syn_the_client_repeats_it(lab: Lab) -> None:
     lab.kill_daemon(old)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_logins_reach_a_successor_of_the_last_release(lab: Lab) -> None:
     name = lab.replicas()[0]
     node, command = lab.nodes[name], lab.nodes[name].command

@@ -200,7 +200,7 @@ def test_why_names_unlogged_tables_after_a_restart_that_needed_force(lab):
     assert lab.sql(primary, "TABLE visits") == []
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_migration_counts_after_a_minute_and_backups_and_idle_sessions_never(lab):
     with Sessions(lab) as sessions:
         sessions.open("SELECT pg_advisory_lock(1)")

@@ -96,14 +96,14 @@ def test_a_wrong_link_fails_the_build(tree, mistake):
 
 
 @pytest.mark.parametrize("page", ["docs/new.md", "docs/dev/decisions/9999-new.md"])
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_page_outside_the_navigation_fails_the_build(tree, page):
     (tree / page).write_text("# New\n")
     result = build(tree, tree / "out")
     assert result.returncode == 1 and f"{page} is not in the navigation" in result.stderr
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_build_replaces_a_manual_and_no_other_folder(tree):
     assert build(tree, tree / "out").returncode == 0
     (tree / "out/stale.html").touch()

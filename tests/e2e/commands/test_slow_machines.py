@@ -13,7 +13,7 @@ from lab import PATIENCE, clean_environment, files_below
 IS_BARE = True
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("seconds, wanted", [
     (3, [("warning", "server_slow")]),
     (7, [("wrong", "server_unreachable")]),
@@ -41,7 +41,7 @@ def test_only_a_login_that_does_not_come_back_is_wrong(lab, seconds, wanted):
     lab.wait_for(lambda: logins() == [("ok", None)] * 2, "quick logins")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_authorities_of_the_system_are_read_only_if_they_are_needed(tmp_path):
     """On a slow machine that takes longer than a connection may. Here it would never end."""
     server, other = make_certificate(tmp_path, "server"), make_certificate(tmp_path, "other")
@@ -68,7 +68,7 @@ def test_the_authorities_of_the_system_are_read_only_if_they_are_needed(tmp_path
             node.close()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_cancelled_look_of_the_daemon_is_logged_without_its_long_query(lab):
     primary = lab.primary()
     session = lab.connect(primary)

@@ -31,7 +31,7 @@ def assert_no_command_crashes(machine, calls, *user):
         assert status in (0, 1, 2, 3) and said, (call, status, said)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_no_command_crashes_without_settings_rights_or_a_daemon():
     with empty_machines(["n1"], starts_daemons=False) as machines:
         machine = machines["n1"]

@@ -59,7 +59,7 @@ def test_large_settings_arrive_whole():
         lab.wait_for(lambda: lab.sql(replica, count) == [(len(SLOTS),)], "each slot")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_seventeenth_member_is_told_that_the_cluster_is_full():
     names = [f"n{i}" for i in range(1, 17)]
     with BareLab(names=names, outsiders=("n17",), dcs={"ttl": 20}) as lab:

@@ -54,7 +54,7 @@ def test_a_commit_changes_the_revision_and_builds_nothing_else_anew(clone):
     assert build(clone) == ({"revision.o", "pgbaton"}, head(clone))
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_an_archive_keeps_its_revision_and_a_plain_copy_has_none(clone):
     archived = head(clone)
     shell(clone, "mkdir archive; git archive HEAD | tar -x -C archive; "

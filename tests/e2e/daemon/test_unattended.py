@@ -10,7 +10,7 @@ import pooler
 from lab import Lab, dsn
 
 DCS = {"ttl": 10}
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 def codes(lab: Lab, name: str) -> set[str]:

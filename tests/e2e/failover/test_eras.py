@@ -80,7 +80,7 @@ def test_force_makes_no_second_primary_and_a_wrong_operator_keeps_the_data_of_th
     assert_all_have(lab, first, [old], ["all"])
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_repaired_primary_ends_the_later_era_only_if_that_is_lost_and_the_operator_says_so(lab):
     old, first, second = whole(lab)
     leave_alone_and_stop(lab, old, [second, first])
@@ -134,7 +134,7 @@ def begin_an_era_that_nobody_hears_of(lab, candidate, other):
     lab.kill_node(other)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_list_leads_back_to_a_primary_that_an_unfinished_failover_has_stopped(lab):
     old, first, second = whole(lab)
     leave_alone_and_stop(lab, old, [second, first])
@@ -163,7 +163,7 @@ def test_list_leads_back_to_a_primary_that_an_unfinished_failover_has_stopped(la
     assert_all_have(lab, old, [first, second], [second, first, old, "repaired"])
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_last_primary_without_its_raft_store_keeps_its_data_in_a_new_cluster(lab):
     """The steps of recover.md."""
     old, first, second = whole(lab)

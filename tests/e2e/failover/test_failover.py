@@ -23,7 +23,7 @@ def test_a_killed_postmaster_costs_a_moment_and_no_row(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_client_that_reads_nothing_does_not_hold_up_a_promotion_for_long(lab):
     """PostgreSQL sends this error while it has a lock that the promotion needs."""
     name = lab.replicas()[0]
@@ -217,7 +217,7 @@ def test_a_primary_that_is_cut_off_stops_before_another_one_starts(lab):
     assert set(alone) <= set(lab.lost(inside))
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("direction", ["cut_in", "cut_out"])
 def test_a_primary_that_is_half_cut_off_is_replaced_too(lab, direction):
     cut_off(lab, getattr(lab.net, direction))

@@ -69,7 +69,7 @@ def test_a_killed_guard_of_a_standby_is_nobody_elses_business(lab):
         lab.wait_until_healthy()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_grantee_whose_guard_hangs_gives_way(lab):
     old, candidate = lab.primary(), lab.replicas()[0]
     guard = lab.nodes[candidate].guard()
@@ -86,7 +86,7 @@ def test_a_grantee_whose_guard_hangs_gives_way(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_primary_that_cannot_start_gives_way(lab):
     old = lab.primary()
     lost = lab.nodes[old].data / "pg_notify"  # Only a start looks for it.
@@ -110,7 +110,7 @@ def children(pid):
         return [int(child) for child in file.read().split()]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("who", ["the postmaster", "all processes"])
 def test_a_primary_that_answers_nobody_is_ended(lab, who):
     patience = 10
@@ -182,7 +182,7 @@ def test_a_smart_shutdown_by_hand_is_finished_and_the_primary_stays(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_primary_without_a_free_connection_is_no_failed_one(lab):
     with lab.undisturbed() as primary, contextlib.ExitStack() as stack:
         with pytest.raises(psycopg2.OperationalError, match="too many clients"):
@@ -302,7 +302,7 @@ def refuses(lab, replicas, primary):
     return any(f'start "{primary}", the last primary' in reason for reason in reasons)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("cut", ["the primary", "all"])
 def test_restarted_daemons_promote_no_stale_replica(lab, cut):
     primary, replicas = lab.primary(), lab.replicas()
@@ -342,7 +342,7 @@ def roll_back_the_database(node, copy):
     shutil.copy(copy / "data.mdb", node.raft / "data.mdb")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("forget", [wipe, roll_back, roll_back_the_database])
 def test_a_node_that_has_lost_its_memory_counts_only_once_it_has_learned_again(lab, forget):
     primary, victim, third = lab.primary(), *lab.replicas()

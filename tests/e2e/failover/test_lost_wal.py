@@ -98,9 +98,9 @@ def lose_wal(lab, how):
 
 @pytest.mark.parametrize("how", [
     reset_wal,
-    pytest.param(put_old_copy_back, marks=pytest.mark.long),
-    pytest.param(delete_segment, marks=pytest.mark.long),
-    pytest.param(reset_wal_without_daemons, marks=pytest.mark.long),
+    pytest.param(put_old_copy_back, marks=pytest.mark.rotates),
+    pytest.param(delete_segment, marks=pytest.mark.rotates),
+    pytest.param(reset_wal_without_daemons, marks=pytest.mark.rotates),
 ])
 def test_the_failover_that_list_offers_gets_the_commits_back(how):
     with Lab(dcs={"ttl": 10}) as lab:
@@ -121,7 +121,7 @@ def test_the_failover_that_list_offers_gets_the_commits_back(how):
             assert lab.sql(name, "SELECT count(*) FROM kept") == [(ROWS,)]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_crash_under_load_in_a_pause_is_no_loss():
     with Lab(dcs={"ttl": 10}) as lab:
         lab.start()

@@ -5,7 +5,7 @@ import pytest
 from lab import Lab
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_primary_stays_if_only_the_daemon_lacks_its_root_certificate():
     dcs = {"ttl": 10, "primary_probe_timeout": 2}
     with Lab(names=("n1",), dcs=dcs) as lab:

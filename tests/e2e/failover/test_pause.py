@@ -127,7 +127,7 @@ def test_what_was_stopped_in_a_pause_starts_when_it_ends(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_no_replica_follows_an_old_copy_of_the_primary(lab):
     """It goes on on the same timeline. They would confirm its commits with their old position."""
     primary, replicas = lab.primary(), lab.replicas()
@@ -170,7 +170,7 @@ def test_no_replica_follows_an_old_copy_of_the_primary(lab):
     lab.patch_config({"postgresql": {"remove_data_directory_on_diverged_timelines": None}})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_failover_replaces_a_primary_that_hangs(lab):
     primary, replica = lab.primary(), lab.replicas()[0]
     postmaster = lab.nodes[primary].postmaster()

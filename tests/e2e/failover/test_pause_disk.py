@@ -8,7 +8,7 @@ import pytest
 from lab import Lab, own_by_postgres
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_failover_names_the_way_out_and_that_way_works():
     with Lab() as lab, contextlib.ExitStack() as undo:
         node = lab.node("n1")

@@ -114,7 +114,7 @@ def set_nofailover(lab, value):
                              for member in lab.members().values()), "the tags")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("successor", [False, True])
 def test_a_recovery_beyond_primary_start_timeout_ends_only_for_a_successor(lab, successor):
     primary = lab.primary()

@@ -6,7 +6,7 @@ import pytest
 
 from lab import Lab, own_by_postgres
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 TEMPORARY = "CREATE TEMP TABLE scratch AS SELECT generate_series(1, 10)"
 

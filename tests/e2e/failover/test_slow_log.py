@@ -42,7 +42,7 @@ def set_link(lab, one, other, action):
     assert process.returncode == 0
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_all_links_down_for_a_second_cause_no_failover():
     with BareLab(dcs={"synchronous_mode": "quorum", "retry_timeout": 300}) as lab:
         lab.start()

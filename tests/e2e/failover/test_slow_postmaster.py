@@ -11,7 +11,7 @@ exec {POSTGRES_PROGRAMS}/postgres "$@"
 """
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_replica_that_loads_slowly_starts_once_and_follows():
     with Lab(names=("n1", "n2"), dcs={"ttl": 10}) as lab:
         lab.start()

@@ -52,7 +52,7 @@ def test_a_prewarm_timeout_of_the_user_holds_until_a_second_signal(lab):
         lab.patch_config({"prewarm_timeout": None})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_command_keeps_the_whole_warming(lab):
     old, (candidate, other) = make_replicas_cold(lab), lab.replicas()
     log = log_from_now(lab, old)

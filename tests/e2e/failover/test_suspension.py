@@ -108,7 +108,7 @@ def test_it_is_killed_while_frozen_if_another_node_is_granted(lab):
     lab.assert_only_tail_lost(inside, old, safe)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_it_is_killed_after_retry_timeout(lab):
     lab.patch_config({"retry_timeout": 2})
     primary = cut_all_links(lab)
@@ -119,7 +119,7 @@ def test_it_is_killed_after_retry_timeout(lab):
     lab.patch_config(PATIENT)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_it_survives_a_restart_of_its_daemon_and_not_its_death():
     """A new daemon knows no grant without a majority, so that has to come within the last hold."""
     with BareLab(dcs=PATIENT | {"ttl": 12}) as lab:

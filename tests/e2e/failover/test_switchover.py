@@ -35,7 +35,7 @@ def test_a_switchover_under_load_loses_no_row(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_permanent_slot_goes_on_where_its_reader_was(lab):
     place = "SELECT restart_lsn FROM pg_replication_slots WHERE slot_name = 'archive'"
     lab.patch_config({"slots": {"archive": {"type": "physical"}}})
@@ -54,7 +54,7 @@ def test_a_permanent_slot_goes_on_where_its_reader_was(lab):
         lab.wait_for(lambda: not lab.sql(name, place), f"the end of the slot on {name}")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_checkpoint_that_takes_long_is_no_outage(lab):
     old = lab.primary()
     epoch = lab.epoch()
@@ -214,7 +214,7 @@ def test_a_node_tagged_nofailover_takes_over_by_a_failover_alone(lab):
         assert lab.wait_for_another_primary(primary) == name
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_switchover_after_which_nobody_could_follow_is_refused(lab):
     """The streams that run are older than the change of the role."""
     primary = lab.primary()
@@ -311,7 +311,7 @@ def test_log_ins_that_never_send_their_password_hold_up_no_replay(lab):
         lab.wait_until_healthy()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_checkpoint_that_a_session_holds_up_is_told_and_delays_no_switchover(lab):
     """GiST calls this function while it has a page locked, and no signal ends the session then."""
     old = lab.primary()

@@ -32,7 +32,7 @@ def replicas_that_let_nobody_in(lab):
         yield
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_replica_that_lets_nobody_in_is_promoted(lab):
     old = lab.primary()
     with replicas_that_let_nobody_in(lab):
@@ -44,7 +44,7 @@ def test_a_replica_that_lets_nobody_in_is_promoted(lab):
     assert lab.sql(new, "SHOW update_process_title") == [("off",)]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_stop_waits_for_an_archiver_that_moves_on(lab):
     """Each file takes less time than a stop bears an archiver that stands still. All take more."""
     primary = lab.primary()
@@ -60,7 +60,7 @@ def test_a_stop_waits_for_an_archiver_that_moves_on(lab):
     assert names <= {path.name for path in archive.iterdir()}
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_clients_that_are_refused_do_not_make_a_stop_wait_for_an_archiver_that_hangs(lab):
     """On a lossy link the server always has some answer that a client has not yet received."""
     primary = lab.node(lab.primary())

@@ -71,7 +71,7 @@ def test_one_failover_replaces_the_last_primary_which_then_acknowledges_nothing(
     assert lab.sql(old, "SELECT name FROM steps WHERE name = %s", old) == []
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_force_is_enough_beside_a_new_disk_and_a_replica_with_more_wal_keeps_it(lab):
     old, first, second = whole(lab, "off")
     leave_alone_and_stop(lab, old, [first, second])
@@ -96,7 +96,7 @@ def test_force_is_enough_beside_a_new_disk_and_a_replica_with_more_wal_keeps_it(
     wait_for_words(lab, first, "history", "what only .+ had is lost")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_recover_keeps_the_replica_that_it_hears_and_the_old_primary_acknowledges_nothing(lab):
     """It comes last, because the old primary is no member afterwards."""
     old, first, second = whole(lab)

@@ -81,7 +81,7 @@ def assert_what_may_be_meant_is_a_note(lab):
         ("ok", "gone"), ("ok", "retired"), ("ok", "shop"), ("ok", "shop")]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_cluster_at_the_stop_keeps_a_primary_until_vacuum_cures_it():
     with BareLab(dcs={"synchronous_mode": "quorum"}) as lab:
         table = make_old_database(lab)

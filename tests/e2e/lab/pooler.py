@@ -13,7 +13,7 @@ ROLE = "app"  # After `pgbouncer enable` no superuser gets in.
 
 # Arguments for program(): the PgBouncer of Debian 13, and the newest one that Debian has.
 VERSIONS = [pytest.param("pgbouncer-13", id="debian-13"),
-            pytest.param("pgbouncer", id="newest", marks=pytest.mark.long)]
+            pytest.param("pgbouncer", id="newest", marks=pytest.mark.rotates)]
 
 # The node through which each transaction came is in its row.
 TRANSACTION = """\\set account random(1, 100000)

@@ -26,7 +26,7 @@ exit 0
 """
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_an_initdb_that_was_cut_off_is_made_again():
     with BareLab() as lab:
         for node in lab.nodes.values():

@@ -7,7 +7,7 @@ import pytest
 from lab import Lab, own_by_postgres
 
 DCS = {"ttl": 10}
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 @pytest.mark.parametrize("keep_data", [True, False])

@@ -92,7 +92,7 @@ def is_left_out(lab, name):
     return state is not None and state["raft"]["left_out"]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_third_node_is_removed_again_from_the_running_cluster():
     with BareLab() as lab:
         lab.start()
@@ -137,7 +137,7 @@ def test_a_third_node_is_removed_again_from_the_running_cluster():
         lab.wait_for(lambda: lab.voters() == set(lab.nodes), "three voters")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_node_of_a_newer_version_is_refused_with_a_word_about_it():
     newer = b"\xb7RM\x02" + bytes(36)  # peer/frame.h: magic, version
     with BareLab(names=("n1",)) as lab:

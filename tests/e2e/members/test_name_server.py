@@ -86,7 +86,7 @@ def test_a_replica_follows_a_name_to_its_new_address(named):
     lab.wait_until_healthy()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_cluster_starts_while_the_name_server_refuses(named):
     lab, server = named
     server.mode = "refuses"

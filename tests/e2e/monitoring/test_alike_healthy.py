@@ -6,7 +6,7 @@ import unlike
 from lab import Lab
 from release import NEWEST
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 def they_run(lab, names):

@@ -7,7 +7,7 @@ import pytest
 
 from lab import BareLab
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 @pytest.fixture(name="whole_lab", scope="module")

@@ -11,7 +11,7 @@ from quick_start import QuickStartLab
 SECTION = manual.section("monitoring", "The database's own metrics")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_exporter_reads_each_node():
     [source] = re.findall(r"DATA_SOURCE_NAME='(.*)'", SECTION)
     command = ("setpriv", "--reuid=prometheus", "--regid=prometheus", "--clear-groups", "env",

@@ -6,7 +6,7 @@ import pytest
 
 from lab import BareLab
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 GROW = "INSERT INTO runaway SELECT 'x' FROM generate_series(1, 1000)"
 

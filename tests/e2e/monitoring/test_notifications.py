@@ -130,7 +130,7 @@ def test_the_recipes_tell_of_a_failover_and_of_a_cluster_without_a_quorum():
         assert mail["To"] == "dba@example.org" and "\nwrong: " in mail.get_payload()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_command_that_hangs_holds_nothing_up_and_a_witness_tells_the_rest():
     def has_command(name):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
@@ -157,7 +157,7 @@ def test_a_command_that_hangs_holds_nothing_up_and_a_witness_tells_the_rest():
         lab.wait_for(lambda: inbox.find(kind="change", node="n3"), "the switchover")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_removed_node_that_boots_reports_no_outage():
     with BareLab() as lab, listening(lab) as inbox:
         lab.start()

@@ -47,7 +47,7 @@ def shut_down_and_start(lab):
     lab.recover()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_routine_logs_no_warning(lab):
     steps = {
         "first start": lambda: None,

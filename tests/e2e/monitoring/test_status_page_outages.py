@@ -12,7 +12,7 @@ import pytest
 from browser import Browser
 from lab import ROOT
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 DCS = {"retry_timeout": 6}  # For this long a primary without a quorum is only frozen.
 

@@ -10,7 +10,7 @@ import yaml
 from lab import BUILD, PATIENCE, ROOT, clean_environment
 
 ROLE = ROOT / "deploy/ansible/roles/pgbaton"
-pytestmark = [pytest.mark.long,
+pytestmark = [pytest.mark.rotates,
               pytest.mark.skipif(not shutil.which("ansible-playbook"), reason="this needs Ansible")]
 
 

@@ -11,7 +11,7 @@ import shipped
 import standby_cluster_helpers as sites
 from chores_lab import TESTER, TTL, ChoresLab, QuickChoresLab, finish
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 NEW_VIP = f"{net.SUBNET}51"
 
 

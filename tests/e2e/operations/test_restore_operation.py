@@ -7,7 +7,7 @@ from restore_exact_helpers import now, start_story
 from restore_helpers import await_story, restore
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_commits_after_a_restart_are_not_given_up_without_a_new_question():
     with Lab(names=("n1",), dcs={"ttl": 10}) as lab:
         start_story(lab)

@@ -90,7 +90,7 @@ def test_the_site_alone_names_the_mkdocs_that_it_needs(tmp_path):
     assert done.returncode == 1 and "needs MkDocs 1.4 or later" in done.stdout
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("vendor", ["", AS_UBUNTU], ids=["debian", "ubuntu"])
 def test_a_warning_of_lintian_fails_the_build_only_on_debian(tmp_path, vendor):
     tree = make_tree(tmp_path)
@@ -102,7 +102,7 @@ def test_a_warning_of_lintian_fails_the_build_only_on_debian(tmp_path, vendor):
     assert "no site" not in done.stdout
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_site_that_fails_with_a_good_mkdocs_fails_the_build(tmp_path):
     tree = make_tree(tmp_path)
     done = in_tree(tree, NEW_MKDOCS + "echo a dead link; exit 1", "debian/build.sh")

@@ -14,7 +14,7 @@ from lab import BUILD, PATIENCE, POSTGRES_PROGRAMS
 SCRIPT = pathlib.Path(__file__).resolve().parents[3] / "tests/demo.sh"
 
 
-@pytest.mark.parametrize("mode", ["false", pytest.param("true", marks=pytest.mark.long)])
+@pytest.mark.parametrize("mode", ["false", pytest.param("true", marks=pytest.mark.rotates)])
 def test_a_node_starts_again_in_another_synchronous_mode(mode):
     network = net.Net(["demo"])
     folder = pathlib.Path(tempfile.mkdtemp(prefix="demo", dir="/var/tmp"))

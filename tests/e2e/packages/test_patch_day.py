@@ -46,7 +46,7 @@ echo 'deb [trusted=yes] file:/srv/backup/updates ./' >/etc/apt/sources.list
 find /var/lib/apt/lists -type f -delete
 """
 
-pytestmark = [pytest.mark.long, pytest.mark.skipif(
+pytestmark = [pytest.mark.rotates, pytest.mark.skipif(
     not (shutil.which("mmdebstrap") and shutil.which("ansible-playbook")),
     reason="this needs mmdebstrap and Ansible, which `make e2e-install` installs")]
 

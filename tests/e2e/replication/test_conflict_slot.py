@@ -11,7 +11,7 @@ DCS = {
 }
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_former_primary_does_not_hold_back_vacuum_on_its_successor():
     with lab_with("19", DCS) as lab:
         lab.wait_until_healthy()

@@ -9,7 +9,7 @@ import pytest
 from lab import POSTGRES_PROGRAMS, Lab, dsn, own_by_postgres
 from restore_exact_helpers import copy_of
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 def told(lab, code="rows_in_doubt"):

@@ -20,7 +20,7 @@ def read_slot(lab, name):
     return lab.try_sql(name, "SELECT data FROM pg_logical_slot_get_changes('cdc', NULL, NULL)")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_switchover_ends_the_report_and_the_connector_gets_no_row_twice():
     with Lab(names=("n1", "n2"), dcs=DCS) as lab:
         lab.start()

@@ -139,7 +139,7 @@ def test_a_new_physical_slot_waits_for_its_consumer(lab):
     lab.patch_config({"member_slots_ttl": None})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_without_its_copy_a_slot_with_a_reader_refuses_planned_changes_but_no_failover(lab):
     """A superuser's transaction postpones the restart of a replica."""
     old, new = lab.wait_for_primary(), lab.replicas()[0]
@@ -167,7 +167,7 @@ def test_without_its_copy_a_slot_with_a_reader_refuses_planned_changes_but_no_fa
     assert_connector_fails(lab, "held")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_one_restart_in_ten_minutes_serves_all_slots(lab):
     def starts(name):
         return lab.nodes[name].log.read_text().count("action: stop: it needs a restart to load")
@@ -196,7 +196,7 @@ def test_one_restart_in_ten_minutes_serves_all_slots(lab):
     lab.patch_config({"ignore_slots": None})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_written_hot_standby_feedback_off_stays_and_the_name_is_blocked(lab):
     lab.patch_config({"postgresql": {"parameters": {FEEDBACK: "off"}}})
     lab.wait_until_applied()
@@ -212,7 +212,7 @@ def test_a_written_hot_standby_feedback_off_stays_and_the_name_is_blocked(lab):
     lab.patch_config({"postgresql": {"parameters": {FEEDBACK: None}}})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_replica_behind_another_one_gets_its_copy_and_a_replica_keeps_a_slot_of_its_own():
     """PostgreSQL 16 and later decode on a standby, and 17 and later can copy other slots."""
     position = "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'twin'"

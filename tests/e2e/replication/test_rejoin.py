@@ -51,7 +51,7 @@ def test_a_primary_with_wal_of_its_own_is_rewound(lab):
     assert report["transactions"] == listed.count("desc: COMMIT") - listed.count("desc: MESSAGE")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("options", ["ro", "size=4k"], ids=["read-only", "full"])
 def test_lost_transactions_are_reported_although_their_directory_takes_nothing(lab, options):
     old, _, _, _ = diverge(lab)
@@ -97,7 +97,7 @@ def test_a_server_is_killed_if_other_files_are_mounted_over_its_own(lab):
     lab.wait_until_healthy()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_copy_that_is_put_in_the_place_of_a_running_replica_is_not_started_as_it_is(lab):
     name = lab.replicas()[0]
     node = lab.nodes[name]
@@ -110,7 +110,7 @@ def test_a_copy_that_is_put_in_the_place_of_a_running_replica_is_not_started_as_
     lab.wait_until_healthy()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_database_that_was_copied_meanwhile_has_its_rows_on_the_old_primary(lab):
     def sql(name, database, query):
         with lab.net.inside("client"):
@@ -136,7 +136,7 @@ def test_a_database_that_was_copied_meanwhile_has_its_rows_on_the_old_primary(la
     lab.sql(new, "DROP DATABASE copy")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_recovery_before_a_rewind_keeps_the_wal_since_the_last_checkpoint():
     with BareLab(dcs=ASYNC | {"postgresql": {"use_slots": False}}) as lab:
         lab.start()
@@ -167,7 +167,7 @@ def test_a_rewound_node_can_become_primary_again(lab):
     assert lab.primary() == old
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_replicas_that_get_damaged_wal_from_the_primary_say_what_helps(lab):
     """Each new session makes the deleted segment anew, with zeros before its own records."""
     primary = lab.primary()
@@ -291,7 +291,7 @@ def promote_without_checkpoint(lab, old):
 
 
 @pytest.mark.parametrize("is_before_promotion", [False, True])
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
     with BareLab(dcs=STRICT) as lab:
         lab.start()
@@ -315,7 +315,7 @@ def test_a_primary_with_damaged_wal_is_not_rewound(is_before_promotion):
         assert '"rewind" done' not in log.read_text()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("is_before_promotion", [False, True])
 def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion):
     """The search for the end of its WAL begins behind the damage, and recovery would end there."""
@@ -335,7 +335,7 @@ def test_a_primary_with_damaged_wal_is_not_started_in_place(is_before_promotion)
         assert lab.sql(lab.wait_for_primary(), "SELECT count(*) FROM kept") == [(10000,)]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_read_error_before_a_rewind_costs_no_data_directory():
     with BareLab(dcs=ASYNC) as lab:
         lab.start()
@@ -357,7 +357,7 @@ def test_a_read_error_before_a_rewind_costs_no_data_directory():
         assert "action: clone" not in log.read_text().split("action failed: rewind", 1)[1]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_lost_transactions_of_two_timelines_are_reported():
     with BareLab(dcs=ASYNC) as lab:
         lab.start()
@@ -388,7 +388,7 @@ def test_lost_transactions_of_two_timelines_are_reported():
 
 
 @pytest.mark.parametrize("is_database", [False, True])
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_rewind_keeps_no_blocks_that_were_written_without_wal(is_database):
     """They would appear in a table of the new primary that has got the same file."""
     with BareLab(dcs=ASYNC) as lab:

@@ -11,7 +11,7 @@ from replica_scripts_helpers import (
 
 
 @pytest.mark.parametrize("script", [
-    pytest.param(name, marks=() if text == MAKES_IT else pytest.mark.long)
+    pytest.param(name, marks=() if text == MAKES_IT else pytest.mark.rotates)
     for name, text in SCRIPTS.items()
 ])
 def test_a_script_in_the_working_directory_makes_a_replica(script):

@@ -81,7 +81,7 @@ def test_a_power_cut_costs_one_comparison_and_no_clone(lab):
 
 @pytest.mark.parametrize("case", [
     "ends_before_the_fork", "reaches_the_fork",
-    pytest.param("both_switch_the_segment", marks=pytest.mark.long)])
+    pytest.param("both_switch_the_segment", marks=pytest.mark.rotates)])
 def test_a_replaced_primary_with_wal_of_its_own_serves_no_reads(lab, case):
     last = "pg_switch_wal()" if case == "both_switch_the_segment" else "1"
     node = take_snapshot_and_go_on(lab)
@@ -95,7 +95,7 @@ def test_a_replaced_primary_with_wal_of_its_own_serves_no_reads(lab, case):
     expect_no_reads_until_reinit(lab, node)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_primary_that_is_back_in_time_with_the_most_wal_neither_goes_on_nor_passes_it_on():
     with Lab(dcs={"ttl": 60}) as lab:
         lab.start()
@@ -116,7 +116,7 @@ def test_a_primary_that_is_back_in_time_with_the_most_wal_neither_goes_on_nor_pa
         expect_no_reads_until_reinit(lab, node)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("case", ["rewind", "clone", "no_snapshot"])
 def test_a_successor_keeps_the_commits_that_the_returned_primary_lacks(case):
     """With two nodes and a witness, nobody can compare while the successor is off."""
@@ -158,7 +158,7 @@ def test_a_successor_keeps_the_commits_that_the_returned_primary_lacks(case):
         assert "since a snapshot" not in lab.ctl("list", on=node.name).stdout
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_primary_that_has_handed_over_serves_reads_while_its_successor_is_lost():
     with Lab() as lab:
         *names, witness = lab.nodes

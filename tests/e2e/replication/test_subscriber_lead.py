@@ -40,7 +40,7 @@ def test_the_warning_outlasts_the_replacement_of_the_lost_primary(lab: Lab) -> N
     lab.wait_for(lambda: not warners(lab), "its end")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("segments", [0, 4])
 def test_the_warning_stays_only_if_the_lost_wal_passes_the_skip(lab: Lab, segments: int) -> None:
     lab.wait_until_synchronous()

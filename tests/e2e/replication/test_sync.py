@@ -68,7 +68,7 @@ def known_end(lab, replica):
 
 
 @pytest.mark.parametrize("has_slot", [False, True])
-@pytest.mark.long
+@pytest.mark.rotates
 def test_what_a_stranger_has_confirmed_for_a_member_that_is_away_is_not_given_up(has_slot):
     with BareLab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
         lab.start()
@@ -108,7 +108,7 @@ def pid_of(lab, name, kind):
     return lab.sql(name, "SELECT pid FROM pg_stat_activity WHERE backend_type = %s", kind)[0][0]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("kind", ["walreceiver", "postmaster"])
 def test_a_process_that_hangs_on_the_only_replica_with_all_commits_is_killed(lab, kind):
     lab.wait_until_synchronous()
@@ -146,7 +146,7 @@ def test_commits_that_wait_for_a_checkpointer_are_told(lab):
     lab.recover()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_new_daemon_does_not_count_on_names_that_the_checkpointer_has_not_read():
     with BareLab(dcs=ASYNC | {"ttl": 10}) as lab:
         lab.start()
@@ -164,7 +164,7 @@ def test_a_new_daemon_does_not_count_on_names_that_the_checkpointer_has_not_read
         lab.wait_until_synchronous()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_connection_of_a_replica_that_has_vanished_does_not_keep_its_slot(lab):
     lab.patch_config({"postgresql": {"parameters": {"wal_sender_timeout": 0}}})
     lab.wait_until_synchronous()
@@ -191,7 +191,7 @@ def test_commits_do_not_wait_for_a_replica_that_lacks_its_required_watchdog(lab)
     lab.wait_until_synchronous()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_query_does_not_keep_a_replica_from_asking_for_a_new_stream(lab):
     lab.patch_config({"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}})
     lab.wait_until_synchronous()
@@ -216,7 +216,7 @@ def test_a_query_does_not_keep_a_replica_from_asking_for_a_new_stream(lab):
     lab.patch_config({"postgresql": {"parameters": {"max_standby_streaming_delay": None}}})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_names_that_were_empty_for_a_moment_while_commits_waited_end_the_proof():
     with BareLab(dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True}) as lab:
         lab.start()
@@ -269,7 +269,7 @@ def test_a_lost_node_costs_no_row(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_replica_says_that_its_log_ins_wait_for_a_lock_that_the_primary_has_released(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     replica = lab.replicas()[0]
@@ -290,7 +290,7 @@ def test_a_replica_says_that_its_log_ins_wait_for_a_lock_that_the_primary_has_re
     lab.wait_until_healthy()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize(("table", "new_daemons"), [("pg_authid", False), ("pg_cast", True)])
 def test_a_primary_that_is_lost_while_it_has_locked_the_catalogue_is_replaced(lab, table, new_daemons):
     """As in VACUUM FULL. The replicas have the lock too, until a promotion.
@@ -348,7 +348,7 @@ def test_a_reader_on_the_other_replica_does_not_keep_it_from_the_next_primary(la
         lab.recover()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_replica_does_not_go_on_confirming_commits_into_a_deleted_file(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     primary = lab.wait_for_primary()
@@ -414,7 +414,7 @@ def daemon_comes_back_and_hears_nobody(lab, name):
     lab.net.heal()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("promotion", [
     is_watched, daemon_comes_back_at_once, daemon_comes_back_after_the_fence,
     daemon_comes_back_and_hears_nobody])
@@ -426,7 +426,7 @@ def test_a_replica_whose_wal_is_damaged_before_its_replay_does_not_take_over(lab
     assert lab.sql(lab.primary(), "SELECT count(*) FROM unreplayed") == [(5001,)]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_it_does_not_take_over_in_an_asynchronous_cluster_either():
     with BareLab(dcs=ASYNC) as lab:
         lab.start()
@@ -463,7 +463,7 @@ def promote_with_damaged_wal(lab, promotion):
                      "a word")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_promotion_that_nobody_saw_to_its_end_is_not_taken_for_a_loss_of_wal(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     primary, (slow, behind) = lab.wait_for_primary(), lab.replicas()
@@ -484,7 +484,7 @@ def test_a_promotion_that_nobody_saw_to_its_end_is_not_taken_for_a_loss_of_wal(l
     lab.recover()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_restored_backup_does_not_pass_for_the_files_that_confirmed_commits(lab):
     wait_for_roles(lab, "leader", "quorum_standby", "quorum_standby")
     primary, (restored, behind) = lab.wait_for_primary(), lab.replicas()
@@ -572,7 +572,7 @@ def test_an_option_that_overrides_the_mode_is_told_until_a_restart(lab):
     assert not warns_of_option(lab)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_replicas_prove_nothing_about_commits_that_such_an_option_let_through(lab):
     def knows_its_lag(name):
         members = lab.rest(name, "/cluster")[1]["members"]

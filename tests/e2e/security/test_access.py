@@ -344,7 +344,7 @@ def test_a_tenant_neither_becomes_superuser_nor_stops_a_failover(trapped):
     assert not caught(lab)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("new_daemon", [False, True])
 def test_a_standby_that_was_killed_for_a_session_lets_clients_in_when_it_is_promoted(new_daemon):
     parameters = {"max_standby_streaming_delay": -1, "work_mem": "5MB"}

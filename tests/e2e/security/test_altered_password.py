@@ -11,7 +11,7 @@ import shipped
 from empty_machine import members, wait_for, wait_until_whole
 from one_server import begin, finish, succeed
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 def sql(machine, text):

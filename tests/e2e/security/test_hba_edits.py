@@ -217,7 +217,7 @@ def test_a_mistake_that_only_the_server_finds_prevents_no_start(lab):
     unlike.wait_for(lab, "hba_edited", name)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_file_that_is_replaced_whole_is_an_edit_and_its_mistake_blocks_no_reload(lab):
     name = lab.replicas()[0]
     rules = lab.rest(name, "/config")[1]["postgresql"]["pg_hba"]

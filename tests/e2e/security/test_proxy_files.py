@@ -117,7 +117,7 @@ def test_transaction_pooling_never_runs_the_statement_of_another_client(machines
         assert "pooler_by_hand" in said and "pooler_mixes_statements" not in said
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("version", pooler.VERSIONS)
 def test_a_newer_pgbouncer_still_serves_the_prepared_statements_of_drivers(machines, version):
     machine = machines["pooled"]

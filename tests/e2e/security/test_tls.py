@@ -151,7 +151,7 @@ class TestANewCluster:
         for node in cluster.nodes:
             assert cluster.shown(node, 5432)["subject"] == ((("commonName", node.name),),)
 
-    @pytest.mark.long
+    @pytest.mark.rotates
     def test_the_authority_is_replaced_as_the_manual_says(self, cluster):
         old = cluster.first.settings()["tls"]["authority_secret"]
         new = succeed(cluster.first, "pgbatonctl tls new-secret").strip()
@@ -167,7 +167,7 @@ class TestANewCluster:
         assert "verify failed" in cluster.ask(VIP, "SELECT", sslmode="verify-full",
                                               sslrootcert=old_file)
 
-    @pytest.mark.long
+    @pytest.mark.rotates
     def test_a_burnt_machine_is_replaced(self, cluster):
         name = next(node.name for node in cluster.whole()[1:] if node is not cluster.first)
         cluster.machines[name] = cluster.machines[name].lose()
@@ -304,7 +304,7 @@ class TestAClusterThatServes:
         succeed(cluster.first, ENABLE)
         assert file.read_text() == settings
 
-    @pytest.mark.long
+    @pytest.mark.rotates
     def test_it_is_turned_off_again_as_the_manual_says(self, cluster):
         cluster.change({"tls": {"verify": False}})
         cluster.change({"tls": None})

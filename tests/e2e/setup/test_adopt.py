@@ -105,7 +105,7 @@ def test_two_nodes_get_a_witness_and_keep_what_their_files_do_not_say():
         assert lab.primary() == "n2"
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_diverged_primary_is_copied_if_the_superuser_may_not_come_over_the_network():
     with Machines() as lab:
         for name in lab.nodes:
@@ -118,7 +118,7 @@ def test_a_diverged_primary_is_copied_if_the_superuser_may_not_come_over_the_net
         assert "pg_rewind cannot log in" in (lab[old].root / "pgbaton.log").read_text()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_standby_cluster_goes_on_following_the_other_site():
     with Machines(outsiders=("far",)) as lab:
         far = lab["far"]
@@ -160,7 +160,7 @@ def test_a_standby_cluster_goes_on_following_the_other_site():
         assert postmasters(lab) == before
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_patroni_goes_on_if_it_cannot_be_stopped():
     with Machines(("n1",)) as lab:
         lab["n1"].settings["postgresql"]["callbacks"] = {"on_start": "sudo ip address"}

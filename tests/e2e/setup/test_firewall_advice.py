@@ -200,7 +200,7 @@ def test_a_standby_cluster_gets_the_port_of_postgresql_and_its_first_node_the_me
     assert rules(n1) == {"n2": {2223, 5432}, "w3": {5432}}
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_join_that_gets_no_answer_names_ufw(machines):
     n1, n2, _, at = machines
     turn_on_ufw(n1)

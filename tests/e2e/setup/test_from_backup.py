@@ -189,7 +189,7 @@ def test_an_interrupted_check_leaves_nothing_or_the_next_run_names_it(world, num
     assert files(machine.root) == before
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_check_names_each_missing_locale_extension_and_library(world):
     def equip(name, *locales):
         machine = world.renew(name)
@@ -287,7 +287,7 @@ def test_a_newer_stanza_of_the_same_database_makes_the_user_choose(world):
     refuse(machine, line, refuses, "n\n")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("step", steps_of("cli/setup/source.c", "backup_steps"))
 @pytest.mark.parametrize("goes_on", [True, False])
 def test_a_killed_run_goes_on_or_back_with_a_read_only_repository(world, step, goes_on):
@@ -310,7 +310,7 @@ def test_a_killed_run_goes_on_or_back_with_a_read_only_repository(world, step, g
     machine.cut_power()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("has_files", [True, False])
 def test_an_encrypted_backup_of_one_server_with_another_superuser(world, has_files):
     """Without `has_files` the configuration lies elsewhere, as on Debian."""
@@ -348,7 +348,7 @@ def test_an_encrypted_backup_of_one_server_with_another_superuser(world, has_fil
     machine.cut_power()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_lost_cluster_comes_back_and_survives_a_failover_and_a_second_loss(world):
     nodes = [world.renew(name) for name in NAMES]
     labels = world.repository.labels()

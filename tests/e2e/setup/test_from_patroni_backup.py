@@ -22,7 +22,7 @@ def lay_out_as_debian(machine):
 
 
 @needs_patroni
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("has_config_dir", [False, True])
 def test_a_paused_cluster_of_patroni_is_lost_and_its_stanza_goes_on(has_config_dir):
     with Machines(("n1",), outsiders=("new",)) as lab:

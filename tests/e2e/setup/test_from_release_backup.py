@@ -48,7 +48,7 @@ def live_and_burn(old, programs):
     old.cut_power()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("older", release.WITH_BACKUPS, ids=str)
 def test_a_smaller_machine_takes_the_bucket_over_and_a_reader_makes_a_copy(older):
     repositories.skip_unless_it_knows_postgresql()

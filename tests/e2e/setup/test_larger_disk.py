@@ -48,7 +48,7 @@ def needs_loop_devices():
         pytest.skip("needs a loop device")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_daemon_clones_onto_the_new_volume_of_the_primary_and_of_its_tablespace():
     names = ["n1", "n2", "n3"]
     volume = "mount -t tmpfs tmpfs /media\ninstall -d -o postgres -m 700 /media/space"

@@ -17,7 +17,7 @@ from machines import MAJOR, Machines
 NEWEST = "18"
 LAYOUTS = [
     layouts.Volumes,
-    *(pytest.param(layout, marks=pytest.mark.long)
+    *(pytest.param(layout, marks=pytest.mark.rotates)
       for layout in (layouts.Tls, layouts.Debian, layouts.Roles, layouts.Names, layouts.Backrest)),
 ]
 
@@ -142,7 +142,7 @@ def test_a_cluster_stays_what_it_is(layout, programs):
         assert all(entries[:len(history)] == history for entries in life.history())
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("layout", [layouts.Volumes, layouts.Debian])
 def test_the_new_version_needs_nothing_of_the_old_one(layout, programs):
     with Machines() as lab:

@@ -160,8 +160,8 @@ def changed(node, path, script):
 
 
 @pytest.mark.parametrize("before", [
-    ("disabled", None), pytest.param(("disabled", "pgbouncer"), marks=pytest.mark.long),
-    pytest.param(("enabled", None), marks=pytest.mark.long)], ids=str)
+    ("disabled", None), pytest.param(("disabled", "pgbouncer"), marks=pytest.mark.rotates),
+    pytest.param(("enabled", None), marks=pytest.mark.rotates)], ids=str)
 def test_the_pgbouncer_of_an_rpm_runs_as_postgres_and_is_given_back(node, before):
     install(node, "rpm")
     shell(node, f"echo {before[0]} >/etc/state")

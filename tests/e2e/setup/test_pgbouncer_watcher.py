@@ -119,7 +119,7 @@ def test_a_primary_that_takes_no_new_connections_costs_no_session(nodes):
         assert write(session) == address(machine)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_working_connections_keep_the_port_open_until_they_are_cut_too(nodes):
     machine, _, primary = nodes
     with in_a_transaction_at_a_crowded_primary(machine, primary) as session:

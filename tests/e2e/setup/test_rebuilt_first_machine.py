@@ -11,7 +11,7 @@ NAMES = ("n1", "n2", "n3")
 
 
 @pytest.mark.parametrize("options", ["--vip 10.77.0.50/24 --tls",
-                                     pytest.param("", marks=pytest.mark.long)])
+                                     pytest.param("", marks=pytest.mark.rotates)])
 def test_setup_finds_the_cluster_and_prints_the_command_that_replaces_the_member(options):
     with empty_machines(NAMES) as machines:
         addresses = machines["n1"].net.addresses

@@ -78,7 +78,7 @@ def rebuild(lab, name):
     node.raft.mkdir()
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_rebuilt_first_machine_begins_no_cluster_beside_nodes_that_run_or_are_silent(tmp_path):
     with BareLab() as lab:
         role = Role(lab, tmp_path)
@@ -93,7 +93,7 @@ def test_a_rebuilt_first_machine_begins_no_cluster_beside_nodes_that_run_or_are_
         assert role.decision() == "refuses" and "a database on n2." in role.said
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_cluster_is_new_only_if_the_other_machines_were_never_used(tmp_path):
     with BareLab() as lab:
         role = Role(lab, tmp_path)

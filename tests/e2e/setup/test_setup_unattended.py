@@ -150,7 +150,7 @@ def test_a_run_on_stopped_nodes_ends_when_they_are_back(machines):
     wait_until_whole(machines)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_node_is_added_with_the_same_code(machines):
     joining = begin(machines["n4"])
     finish(machines["n1"].popen(*command("member add").split()))

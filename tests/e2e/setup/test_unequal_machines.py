@@ -8,7 +8,7 @@ from empty_machine import SETTINGS, members, wait_for, wait_until_whole
 from host import OWN_MAJOR, OWN_POSTGRES
 from one_server import begin, finish, refuse, sql, succeed
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 SETUP = manual.here("pgbatonctl setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --tls --ttl 10")
 JOIN = manual.here("pgbatonctl join 10.0.0.1")

@@ -11,7 +11,7 @@ import one_server
 from empty_machine import wait_for
 from one_server import begin, finish, refuse, sql, succeed
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 HOME = manual.here("10.0.0.0/24")
 FIRST = manual.here("10.0.0.1")

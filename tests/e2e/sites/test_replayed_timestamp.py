@@ -6,7 +6,7 @@ from lab import Lab, dsn
 from standby_cluster_helpers import follow, join
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_time_is_null_only_until_a_commit_is_replayed():
     with Lab(names=("a1",), outsiders=("b1",), dcs={"ttl": 10}) as lab:
         join(lab, ["b1"], {"bootstrap": {"dcs": {"standby_cluster": follow(lab, ["a1"])}}})

@@ -79,7 +79,7 @@ def wait_for_block(lab):
     assert kind(lab, lab.primary(), KEPT) == "logical"
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_subscriber_that_is_ahead_of_a_promoted_site_is_told():
     with sites(SYNCS) as (lab, reader):
         leader = standby_leader(lab)
@@ -98,7 +98,7 @@ def test_a_subscriber_that_is_ahead_of_a_promoted_site_is_told():
         wait_for_block(lab)
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_subscriber_that_was_not_ahead_goes_on_with_the_slot_that_was_kept():
     with sites(SYNCS) as (lab, reader):
         leader = standby_leader(lab)
@@ -122,7 +122,7 @@ def test_a_subscriber_that_was_not_ahead_goes_on_with_the_slot_that_was_kept():
         assert names == [(KEPT,)]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_slot_follows_the_standby_leader_and_a_planned_exchange_of_the_sites():
     with sites(SYNCS) as (lab, reader):
         old = standby_leader(lab)
@@ -143,7 +143,7 @@ def test_the_slot_follows_the_standby_leader_and_a_planned_exchange_of_the_sites
         lab.wait_for(lambda: all(kind(lab, name) == [] for name in SITE_A), "no slot at site A")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_demoted_site_keeps_the_only_copy_for_a_while_and_says_so():
     with sites({}) as (lab, reader):
         go_to_other_site(lab)
@@ -169,7 +169,7 @@ def test_a_demoted_site_keeps_the_only_copy_for_a_while_and_says_so():
         lab.wait_for(lambda: all(kind(lab, name) == [] for name in SITE_A), "no slot at site A")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_fail_back_to_a_site_without_a_copy_keeps_the_slot_that_postgresql_once_copied():
     with sites(SYNCS) as (lab, reader):
         leader = standby_leader(lab)
@@ -199,7 +199,7 @@ def test_a_fail_back_to_a_site_without_a_copy_keeps_the_slot_that_postgresql_onc
         assert reader.assert_has_each_row_once() == 0
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_copy_that_postgresql_cannot_move_without_a_slot_at_the_other_site_is_named():
     with sites(SYNCS) as (lab, _):
         leader = standby_leader(lab)

@@ -36,7 +36,7 @@ def site_lines(machine):
             if line["Check"] == "site"]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_views_follow_the_sites_of_setup_and_of_a_reload(machines):
     first = machines["n1"]
     nodes = [f"{name}={first.net.addresses[name]}@{site}" for name, site in SITES.items()]
@@ -69,7 +69,7 @@ def test_the_views_follow_the_sites_of_setup_and_of_a_reload(machines):
     assert "dc1 has 2 of the 3 votes" in warning["Text"] and "three sites" in warning["Help"]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_a_machine_at_another_address_gets_the_site_of_the_one_that_it_replaces(machines):
     """This goes on with the cluster of the test before, in which n3 has moved to dc1."""
     giver, spare = machines["n2"], machines["spare"]

@@ -85,7 +85,7 @@ def cluster_level(source: pathlib.Path) -> int:
 
 def long_unless_newest(releases: list[Release]) -> list[Any]:
     """Parameters of a test. Only long tests may build an older release."""
-    return [pytest.param(release, marks=() if release == NEWEST else pytest.mark.long)
+    return [pytest.param(release, marks=() if release == NEWEST else pytest.mark.rotates)
             for release in releases]
 
 

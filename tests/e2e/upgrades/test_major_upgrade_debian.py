@@ -26,7 +26,7 @@ def machine_with_debians_server():
         yield machine
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("is_converted", [False, True])
 def test_only_done_advises_to_drop_a_server_and_only_an_unused_one(machine, is_converted):
     found = subprocess.run(

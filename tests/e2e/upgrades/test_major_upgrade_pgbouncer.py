@@ -10,7 +10,7 @@ from lab import Lab, own_by_postgres
 from major_upgrade_helpers import DCS, NEWEST, begin, new_data, succeed
 from major_upgrade_helpers import new_programs  # noqa: F401
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.rotates
 
 
 def told_version(lab, node):

@@ -92,7 +92,7 @@ def test_a_stopped_cluster_starts_whole_without_a_member(release, role):
                      "a feature of this release")
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("release", TOO_OLD, ids=str)
 def test_a_member_that_returns_with_its_old_program_is_reported(release):
     with release.lab() as lab:

@@ -169,7 +169,7 @@ def pooler_files(nodes):
     return [(machine.root / name).read_text() for machine in nodes for name in POOLER_FILES]
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_pgbouncers_of_the_release_serve_through_the_upgrade_and_follow_this_build(release):
     with one_server.machines("n1", "n2", "n3") as nodes, contextlib.ExitStack() as stack:
         network = nodes[0].net

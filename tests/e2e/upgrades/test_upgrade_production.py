@@ -211,7 +211,7 @@ def test_the_certificates_stay_and_the_repository_is_listed_extended_and_restore
     assert certificates(lab) == issued
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("cluster", WITH_CHORES, ids=str, indirect=True)
 def test_the_results_of_the_restore_tests_of_the_release_stay(cluster):
     lab, node = cluster.lab, cluster.node
@@ -236,11 +236,11 @@ def test_the_results_of_the_restore_tests_of_the_release_stay(cluster):
 
 
 each_break = pytest.mark.parametrize("place, end", [
-    pytest.param("beside the cluster", "kill_daemon", marks=pytest.mark.long),
-    pytest.param("after the stop", "kill_daemon", marks=pytest.mark.long),
+    pytest.param("beside the cluster", "kill_daemon", marks=pytest.mark.rotates),
+    pytest.param("after the stop", "kill_daemon", marks=pytest.mark.rotates),
     pytest.param("after the renames", "kill_daemon"),
-    pytest.param("after the renames", "kill_node", marks=pytest.mark.long),
-    pytest.param("before the clones", "kill_daemon", marks=pytest.mark.long),
+    pytest.param("after the renames", "kill_node", marks=pytest.mark.rotates),
+    pytest.param("before the clones", "kill_daemon", marks=pytest.mark.rotates),
 ])
 
 
@@ -263,7 +263,7 @@ def test_a_restore_that_the_release_left_unfinished_is_undone(cluster, place, en
     assert kept(cluster.node) == (["undone"] if place == "before the clones" else [])
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("place", ["on the way back", "in the undo"])
 def test_an_undo_that_the_release_left_unfinished_is_finished(cluster, place):
     if place == "in the undo":
@@ -281,7 +281,7 @@ def test_an_undo_that_the_release_left_unfinished_is_finished(cluster, place):
     assert kept(cluster.node) == (["undone"] if place == "in the undo" else [])
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("way", ["the kept data", "the abandoned timeline"])
 def test_the_rows_that_a_finished_restore_of_the_release_gave_up_come_back(cluster, way):
     cluster.old("restore", *cluster.to_row_2)

@@ -51,7 +51,7 @@ def test_a_server_that_the_release_converted_runs_and_is_given_back(release):
         assert (state(n1), one_server.orders(n1)) == (before, {"42"})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 @pytest.mark.parametrize("way", ["on", "back"])
 def test_a_conversion_that_the_release_left_unfinished_goes_on_and_back(release, way):
     with shop() as (n1,):
@@ -89,7 +89,7 @@ def promise(machine):
         return json.load(answer).get("backup", {})
 
 
-@pytest.mark.long
+@pytest.mark.rotates
 def test_the_notes_of_the_release_tell_which_backup_is_damaged(release):
     repositories.skip_unless_it_knows_postgresql()
     with one_server.machines("n1", "new") as (n1, new):
