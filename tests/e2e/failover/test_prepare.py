@@ -134,6 +134,8 @@ def test_a_candidate_that_never_catches_up_is_refused(lab):
     old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     with stopped(lab, candidate, "startup"):
         assert_refused(lab, old, candidate, f'"{candidate}" has stopped replaying WAL')
+    lab.wait_for(lambda: not any(lab.members_seen_by(name)[candidate].get("replay_hangs")
+                                 for name in lab.nodes), "a candidate that replays again")
 
 
 @pytest.mark.rotates
@@ -173,7 +175,8 @@ def test_a_long_checkpoint_is_followed_by_another_one_before_the_stop(lab):
     with ThreadPoolExecutor() as pool:
         with stopped(lab, old, "checkpointer"):
             done = pool.submit(switch_over, lab, candidate, by_request)
-            lab.wait_for(lambda: "checkpoint 1" in preparing(lab, old), "the first checkpoint")
+            lab.wait_for(lambda: done.result() if done.done() else
+                         "checkpoint 1" in preparing(lab, old), "the first checkpoint")
             lab.wait_while(lambda: lab.status(old, "/primary") == 200, 1, "the primary serves")
         done.result()
     assert log().split('action="prepare stop" done')[0].count("checkpoint done") >= 2
