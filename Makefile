@@ -76,8 +76,8 @@ FORMATTED := $(wildcard $(foreach f,$(SRC_DIRS) tests/unit tests/io tests/lib te
 # The container image is built without this file.
 include $(wildcard tests/scenarios.mk)
 
-NO_BUILD := bench campaign check check-all check-rest clean deb demo demo-stop deps deps-check deps-server fmt \
-	fmt-check fuzz help includes install model mutants portable quick rpm site smoke $(SCENARIOS)
+NO_BUILD := bench campaign check check-all check-release check-rest clean deb demo demo-stop deps deps-check \
+	deps-server fmt fmt-check fuzz help includes install model mutants portable quick rpm site smoke $(SCENARIOS)
 ifneq ($(filter-out $(NO_BUILD),$(or $(MAKECMDGOALS),all)),)
 FLAGS := $(OUT)/flags-$(notdir $(lastword $(CC))).mk
 include $(FLAGS)
@@ -173,6 +173,10 @@ quick: deps-check
 # Run everything that a change must pass: check and check-rest.
 check-all:
 	@.ci/run
+
+# Run every test, which takes more than a day, or continue that run. A subset: make check-release ONLY="sim model"
+check-release: deps
+	@env -u MAKEFLAGS -u ONLY $(PYTHON) -B tests/check_release.py $(ONLY)
 
 # Build a Debian package in build/deb. For arm64: DEB_ARCH=arm64
 deb:

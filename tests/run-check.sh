@@ -27,6 +27,8 @@ first_seeds=200
 life=tests/e2e/soak/test_life.py
 findings=tests/lint/test_findings.py
 
+rotation_minutes=6 # By tests/e2e/durations.tsv. A slower machine needs up to ten.
+
 # shellcheck source=tests/steps.sh
 . tests/steps.sh
 trap 'wait; exit 130' INT
@@ -95,7 +97,7 @@ check() {
     finish compute
     cat <<END
 left out, and part of "make check-all":
-    the end-to-end tests, the other io tests, four more faults of the drill, and a soak
+    the cluster tests, the other io tests, four more faults of the drill, and a soak
     the sanitizers, PostgreSQL 13 and 19, arm64 for some revisions, and the upgrade from the last release
     the seeds $((first_seeds + 1)) to 1000, the inputs of the fuzzers, and the site of the manual
     the linters and Clang's warnings on the files that have not changed, and the tests of the linters
@@ -125,6 +127,7 @@ versions() {
             skip "e2e-$major" "$(cat "$logs/get-postgres.log")"
         fi
     done
+    pytest_step chores 900 env MINUTES=0.4 "$python" -m pytest -q -ra tests/e2e/soak/soak_chores.py
 }
 
 # Without the history the script says why it builds nothing, and prints no path.
@@ -188,7 +191,8 @@ check_rest() {
     # These restart the daemon of a primary within its lease. Beside two other clusters that may take too long.
     restarts="tests/e2e/security/test_access.py tests/e2e/clients/test_address.py
         tests/e2e/daemon/test_daemon.py"
-    pytest_step e2e-restarts 900 "$python" -m pytest -q -ra --durations=10 $restarts
+    counted e2e-restarts 900 "$python" -B tests/run_e2e.py --record="$logs/e2e-restarts.jsonl" \
+        --workers=1 $restarts
     finish builds
 
     behind compute_the_rest
@@ -204,16 +208,17 @@ check_rest() {
         "FAULTS=delay-packets set-the-clock upgrade damage-the-raft-store" \
         "$python" -m pytest -q -ra tests/jepsen/drill.py
     # These leave the least time to the simulator, so they come when it has done most of its work.
-    pytest_step e2e 2400 env MINUTES=0.4 "$python" -m pytest -q -ra --durations=30 -n $((2 * cores)) \
-        -m 'not rotates' --dist loadfile $(printf -- '--ignore=%s ' $restarts "$life") \
-        -o 'python_files=test_*.py soak_chores.py' tests/e2e
+    counted e2e 2400 "$python" -B tests/run_e2e.py --record="$logs/e2e.jsonl" \
+        --rotate=$rotation_minutes $(printf -- '--ignore=%s ' $restarts "$life")
     finish compute_the_rest
 
-    # These leave no processor to others.
+    # This leaves no processor to others.
     pytest_step soak 1200 "$python" -m pytest -q -ra -s tests/e2e/soak/soak.py
-    if [ "${FUZZ:-0}" = 1 ]; then
-        counted fuzz 3600 $(make_ fuzz)
-    fi
+    cat <<END
+left out, and part of "make check-release":
+    the rotating cluster tests outside this slice, the system tests, and the long runs
+    the model, the mutants, and fuzzing
+END
 }
 
 case $1 in

@@ -15,12 +15,15 @@ SCENARIOS := drill e2e e2e-apps e2e-backup e2e-containers e2e-fresh e2e-install 
 
 ## Real clusters
 
-# Run the end-to-end tests: make e2e PG=/usr/lib/postgresql/17 CLUSTER=shipped
+# RESUME=FILE keeps the results there, and omits the test files that have passed.
+run_e2e = PGBATON_BUILD=$(abspath $(OUT)) tests/as-root.sh $(PYTHON) -B tests/run_e2e.py \
+	$(RESUME:%=--resume --record=%) $(if $(ONLY),-k "$(ONLY)")
+
+# Run all cluster tests, or some: make e2e TESTS=tests/e2e/failover ONLY=standby PG=/usr/lib/postgresql/17
 e2e:
-	@$(call install_packages,backup jdbc site deb releases)
-	@$(MAKE) --no-print-directory all $(YEARS_SIM) $(DRILL)
-	@PGBATON_BUILD=$(abspath $(OUT)) $(CLUSTER:%=CLUSTER=%) tests/as-root.sh \
-		$(PYTHON) -m pytest -q -ra -n $$((2 * $(CORES))) --dist loadfile tests/e2e
+	@$(call install_packages,build server check backup jdbc site deb releases)
+	@$(MAKE) --no-print-directory -j$(CORES) all $(YEARS_SIM) $(DRILL)
+	@$(CLUSTER:%=CLUSTER=%) $(run_e2e) $(if $(SLICE),--slice="$(SLICE)") $(TESTS)
 
 # Start a stopped cluster of every release with this build, and replay the last release's usage.
 e2e-releases: deps
@@ -50,8 +53,7 @@ e2e-backup: deps
 # Test backups, restores and S3 with Debian's newest pgBackRest.
 e2e-pgbackrest: deps
 	@$(MAKE) --no-print-directory all $(YEARS_SIM)
-	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" PGBATON_BUILD=$(abspath $(OUT)) \
-		$(PYTHON) -m pytest -q -ra -n $(CORES) --dist loadfile tests/e2e/backup
+	@newest=$$(tests/get-program.sh pgbackrest) && PATH="$$newest:$$PATH" $(run_e2e) tests/e2e/backup
 
 # Run the lifecycle test and the disaster scenarios: make life SEED=1 LAPS=3
 life: STORIES ?= $(addprefix tests/e2e/soak/,test_life.py life_full_disk.py life_offsite.py)

@@ -14,13 +14,15 @@ run() {
     shift 2
     log=$logs/$name.log
     begun=$(date +%s)
+    echo "begins  $name" >&2 # Also for a step whose report waits for `finish`.
     tests/limit.py --humbly-while="$humble" "$limit" "$log" "$@"
     code=$?
     seconds=$(($(date +%s) - begun))
     [ "$code" -ne 130 ] || { wait; exit 130; } # After Ctrl-C no further step begins.
 }
 
-# count OK BAD SKIPPED: adds to the totals and reports the step, with the reasons for what it skipped.
+# count OK BAD SKIPPED: adds to the totals and reports the step, with the reasons for what it skipped,
+# and its lines that begin with "note: ".
 count() {
     echo "$1 $2 $3" >>"$logs/counts"
     also=
@@ -29,14 +31,13 @@ count() {
         echo "FAILED  $name: $1 passed, $2 failed$also (${seconds} s), from $log:"
         grep -E '^(FAILED|ERROR|E) ' "$log" | sed 's/^/    /' # pytest's words for it.
         grep -v '^ok ' "$log" | tail -n 100 | sed 's/^/    /'
-        return
-    fi
-    if [ "$1" -eq 0 ] && [ "$3" -gt 0 ]; then
+    elif [ "$1" -eq 0 ] && [ "$3" -gt 0 ]; then
         echo "skipped $name"
     else
         echo "ok      $name: $1 passed$also (${seconds} s)"
     fi
     [ "$3" -eq 0 ] || grep -E '^SKIPPED |skipped: ' "$log" | sed 's/^skipped: //; s/^/    /'
+    sed -n 's/^note: /    /p' "$log"
 }
 
 # skip NAME REASON: for a step that cannot run on this machine.

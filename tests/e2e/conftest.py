@@ -11,6 +11,7 @@ import pytest
 
 # The folders sort the files by subject. Each module is imported by its own name, wherever it lies.
 sys.path[:0] = sorted({str(path.parent) for path in pathlib.Path(__file__).parent.glob("*/*.py")})
+sys.path.append(str(pathlib.Path(__file__).parents[1]))
 
 # Tests import from the lab and from these modules, and never from each other.
 pytest.register_assert_rewrite(
@@ -18,24 +19,21 @@ pytest.register_assert_rewrite(
 
 import deaths  # noqa: E402
 import net  # noqa: E402
+import parts  # noqa: E402
 from lab import BUILD, POSTGRES_PROGRAMS, BareLab, Lab  # noqa: E402
 
-# Workers take whole files. If a long one came last, the other workers would have nothing to do.
-LONGEST = ("layouts", "restore", "faults", "standby_cluster", "failover_slots", "failover", "locks",
-           "old_files", "sync", "verdict", "pause",
-           "switchover", "permanent_slots", "manual", "status_page_states", "upgrade", "rejoin",
-           "eras", "without_quorum",
-           "orderly", "shutdown", "backup", "prepare", "why", "setup_again")
+
+def pytest_addoption(parser):
+    parts.add_options(parser)
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "rotates: `make check-all` runs it in its turn")
+    config.addinivalue_line("markers", "rotates(name): `make check-all` runs it in its turn")
     config.addinivalue_line("markers", "bare(why): CLUSTER=shipped skips it")
+    config.pluginmanager.register(parts.Parts(config))
 
 
 def pytest_collection_modifyitems(items):
-    ranks = {f"test_{name}": rank for rank, name in enumerate(LONGEST)}
-    items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))
     for item in items:
         if BareLab.is_shipped and (mark := item.get_closest_marker("bare")):
             item.add_marker(pytest.mark.skip(reason=f"only for a bare cluster: {mark.args[0]}"))
@@ -55,6 +53,11 @@ def pytest_sessionstart():
     signal.signal(signal.SIGTERM, lambda *_: pytest.exit("terminated"))
     # A background job ignores Ctrl-C, and the commands that tests interrupt would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    net.uses_real_disk = not item.path.name.startswith("test_")
 
 
 @pytest.fixture(autouse=True)

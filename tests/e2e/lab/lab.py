@@ -43,7 +43,7 @@ import deaths
 import net
 import shipped
 from host import (BUILD, PATIENCE, POLL_SECONDS, POSTGRES_PROGRAMS, ROOT, SLOW_POLL_SECONDS,
-                  clean_environment, environment_of_postgres, merge, own_by_postgres)
+                  Timeout, clean_environment, environment_of_postgres, merge, own_by_postgres)
 from probe import ANSWER_SECONDS
 
 CLUSTER = os.environ.get("CLUSTER") or "bare"
@@ -489,7 +489,8 @@ class Lab:
 
         Fails at once if it was not so before: the tests that follow need not wait as well.
         """
-        assert not self.is_broken, "the cluster has not become whole after an earlier test"
+        if self.is_broken:
+            raise Timeout("the cluster has not become whole after an earlier test")
         self.is_broken = True
         self.net.heal()
         self.start()
@@ -725,7 +726,7 @@ class Lab:
         while not (value := deaths.unless_dead(condition, what)):
             waited = time.monotonic() - begun
             if waited > PATIENCE:
-                raise AssertionError(f"waited in vain for {what}; members: {self.members()}")
+                raise Timeout(f"waited in vain for {what}; members: {self.members()}")
             slow = min(POLL_SECONDS + waited / 8, SLOW_POLL_SECONDS)
             time.sleep(slow if self.primary_checks == checks else POLL_SECONDS)
         return value

@@ -12,6 +12,7 @@ import fcntl
 import functools
 import itertools
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -29,6 +30,9 @@ PR_SET_CHILD_SUBREAPER = 36
 PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH = 0x4206, 0x4207, 17
 WAIT_FOR_THREADS = 0x40000000  # __WALL
 REPEAT_SECONDS = 0.25
+QUICK_VOLUME = pathlib.Path(__file__).resolve().parents[2] / "quick-volume.sh"
+
+uses_real_disk = True  # Measurements and long runs need it. conftest.py spares the other tests.
 
 _libc = ctypes.CDLL(None, use_errno=True)
 _libc.ptrace.argtypes = [ctypes.c_long, ctypes.c_long, ctypes.c_void_p, ctypes.c_void_p]
@@ -215,6 +219,8 @@ def wait_for_path(path, deadline=60):
 def make_dir():
     """A folder for a lab, which sweep() knows as ours. PostgreSQL's user may pass through it."""
     path = tempfile.mkdtemp(prefix=f"{PREFIX}{os.getpid()}-", dir="/tmp")
+    if not uses_real_disk:
+        run(str(QUICK_VOLUME), path)
     os.chmod(path, 0o755)
     return path
 
@@ -231,7 +237,7 @@ def remove_dir(path):
     """
     mounted = [line.split()[1] for line in open("/proc/self/mounts")]
     for point in reversed(mounted):
-        if point.startswith(f"{path}/"):
+        if f"{point}/".startswith(f"{path}/"):
             run("umount", "--lazy", point)
     removal = subprocess.Popen(["rm", "-rf", "--", str(path)])
     atexit.register(removal.wait)
